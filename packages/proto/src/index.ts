@@ -16,6 +16,7 @@ export {
   decodeText,
   depthMax,
   emptyBytes,
+  encodeText,
   type FieldInfo,
   type FieldType,
   type Integer64,

@@ -36,7 +36,7 @@ export {
   skipField,
   skipValue,
 } from "./reader.ts";
-export { decodeDocument, decodeStrictText, decodeText, sizeOfUtf8, writeUtf8 } from "./utf8.ts";
+export { decodeDocument, decodeStrictText, decodeText, encodeText, sizeOfUtf8, writeUtf8 } from "./utf8.ts";
 export {
   allocateBytes,
   sizeOfVarint,

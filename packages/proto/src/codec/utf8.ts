@@ -34,6 +34,11 @@ export function decodeUtf8Lossy(bytes: Uint8Array, start: number, end: number): 
   return decodeAscii(bytes, start, end) ?? lossy.decode(bytes.subarray(start, end));
 }
 
+/** Returns text as UTF-8, in a new array. A lone surrogate becomes U+FFFD. */
+export function encodeText(text: string): Uint8Array<ArrayBuffer> {
+  return encoder.encode(text);
+}
+
 /** Decodes a key, a value or a name. A byte order mark is part of it, and a bad sequence becomes U+FFFD. */
 export function decodeText(bytes: Uint8Array | undefined): string {
   return lossy.decode(bytes);

@@ -1,5 +1,4 @@
 /** The flag `--auth-token`: `simple`, or `jwt` followed by comma-separated options. Source: etcd's auth/options.go. */
-
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { SigningConfig } from "../ports/index.ts";
 import { ConfigError } from "./config-error.ts";

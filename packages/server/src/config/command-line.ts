@@ -2,7 +2,6 @@
  * Splits a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`. A boolean flag takes a value
  * only after `=`, and a word that is neither a flag nor its value is an error. Values are located here, but not parsed.
  */
-
 import { redactDatabaseUrl } from "../lib/redact-url.ts";
 import { quote } from "../state/membership/index.ts";
 import { ConfigError, mistyped } from "./config-error.ts";

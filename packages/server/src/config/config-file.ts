@@ -6,7 +6,7 @@
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
-import { isObject } from "../lib/json-schema.ts";
+import { isObject } from "../lib/parse-json.ts";
 import type { TypedFlag } from "./command-line.ts";
 import { ConfigError } from "./config-error.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";

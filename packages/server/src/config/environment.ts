@@ -4,7 +4,6 @@
  * called etcd, container images define their own, and some remain from older releases. The values are not logged,
  * because some are passwords.
  */
-
 import type { TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import { ConfigError } from "./config-error.ts";

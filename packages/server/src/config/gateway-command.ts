@@ -1,5 +1,4 @@
 /** The flags of `etcd gateway start`, a TCP proxy in front of the members. Source: etcd 3.7's command of that name. */
-
 import { readGoBoolean } from "@etcd-ts/proto";
 import { parseGoDuration } from "../lib/go-duration.ts";
 import { ConfigError } from "./config-error.ts";

@@ -1,5 +1,4 @@
 /** Reads `--join`, `--bootstrap-expect` and the settings that authenticate joining. */
-
 import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
 import { canConnectTo, isSecure } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";

@@ -2,7 +2,6 @@
  * Reads the flags of the PostgreSQL journal. The URL is parsed by the adapter, and never quoted here: it may hold a
  * password.
  */
-
 import { isLegacy } from "./compat.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Settings } from "./settings.ts";

@@ -2,7 +2,7 @@
  * Reads `--log-rotation-config-json`, which holds the settings of lumberjack, the Go library that rotates etcd's log.
  */
 
-import { isObject } from "../lib/json-schema.ts";
+import { isObject } from "../lib/parse-json.ts";
 import type { LogRotation } from "../ports/index.ts";
 import { ConfigError, inContext } from "./config-error.ts";
 import type { Settings } from "./settings.ts";

@@ -1,5 +1,4 @@
 /** Parses the value of `--memory-limit`. */
-
 import { parseSize } from "../lib/parse-size.ts";
 import { ConfigError } from "./config-error.ts";
 

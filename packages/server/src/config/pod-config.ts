@@ -1,4 +1,5 @@
 /** Reads the environment variables through which the Helm chart and Kubernetes describe a pod to `etcd statefulset`. */
+import { parseJson } from "../lib/parse-json.ts";
 import { ConfigError } from "./config-error.ts";
 
 /** A pod of a StatefulSet, and the settings for reaching the Kubernetes API. */
@@ -76,10 +77,6 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
 }
 
 function parseWords(json: string): string[] {
-  try {
-    const words: unknown = JSON.parse(json);
-    return Array.isArray(words) ? words.map(String) : [];
-  } catch {
-    return [];
-  }
+  const words = parseJson(json);
+  return Array.isArray(words) ? words.map(String) : [];
 }

@@ -1,5 +1,4 @@
 /** Reads the flags of a replica cluster. */
-
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
 import { isLegacy } from "./compat.ts";
 import { ConfigError, inContext } from "./config-error.ts";

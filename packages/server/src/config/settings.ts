@@ -2,7 +2,6 @@
  * The value of every flag: the one that was set, or else the emulated release's default. A flag that is known but whose
  * feature is not implemented may only have its default value.
  */
-
 import type { MemberUrl } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
 import { notDefined, type TypedFlag } from "./command-line.ts";

@@ -1,5 +1,4 @@
 /** Reads and validates the `--witness-url` flag. */
-
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
 import { ConfigError, inContext } from "./config-error.ts";
 import type { Settings } from "./settings.ts";

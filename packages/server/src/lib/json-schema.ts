@@ -2,8 +2,8 @@
  * The parts of the schemas for JSON that other releases write too. A field that such a release may omit, or fill with a
  * value unknown here, has a fallback, so that the other fields stay usable.
  */
-import { decodeDocument } from "@etcd-ts/proto";
 import * as v from "valibot";
+import { parseJson } from "./parse-json.ts";
 
 /** A boolean that is false unless it is `true`. */
 export const flag = v.fallback(v.boolean(), false);
@@ -43,15 +43,6 @@ export function validated<Output>(schema: v.GenericSchema<unknown, Output>, valu
 
 /** Parses JSON text and returns the object's fields. There are none unless the input is a JSON object or array. */
 export function fieldsOf(input: Uint8Array | string = ""): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(typeof input === "string" ? input : decodeDocument(input));
-    return typeof value === "object" ? { ...value } : {};
-  } catch {
-    return {};
-  }
-}
-
-/** Returns whether a parsed JSON value is an object, as opposed to an array, null or a scalar. */
-export function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+  const value = parseJson(input);
+  return typeof value === "object" ? { ...value } : {};
 }

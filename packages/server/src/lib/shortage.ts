@@ -2,6 +2,7 @@
  * Recognizes errors that mean a lack of disk space, file descriptors or memory: temporary conditions that an operator
  * can fix.
  */
+import { messageOf } from "./as-error.ts";
 
 const noSpace = "no space left on device";
 const noQuota = "disk quota exceeded";
@@ -57,7 +58,7 @@ function ownShortageOf(error: Error & { readonly code?: unknown; readonly errno?
  * unless the message already contains it.
  */
 export function messageWithShortage(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   const shortage = shortageOf(error);
   return shortage === undefined || message.toLowerCase().includes(shortage) ? message : `${message}: ${shortage}`;
 }

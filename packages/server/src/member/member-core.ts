@@ -19,7 +19,7 @@ export interface MemberCore {
 
 /** Returns whether another member runs Go etcd; undefined if none is known to, but one has yet to connect. */
 export function hasGoMember({ local, log, state }: MemberCore): boolean | undefined {
-  const others = state.membership.members.filter(({ id }) => id !== local.memberId);
+  const others = state.membership.others(local.memberId);
   const releases = others.map(({ id }) => log.network.releaseOf(id));
   if (releases.some((release) => release?.isOurs === false)) return true;
   return releases.includes(undefined) ? undefined : false;

@@ -1,6 +1,7 @@
 /**
  * The `etcd_server_*` and related metrics that the member updates. All but `etcd_ts_*` have etcd's names and meanings.
  */
+import { doubling } from "../lib/doubling.ts";
 import type { Metrics } from "../ports/index.ts";
 
 /** The member state that gauges read at scrape time. */
@@ -100,7 +101,7 @@ export function createCounters(metrics: Metrics) {
 /** Declares and returns the metrics for backend commits, defragmentation and snapshots. */
 function createDiskTimes(metrics: Metrics) {
   const histogram = (name: string, help: string, from: { seconds: number; count: number; isFine?: boolean }) => {
-    const buckets = Array.from({ length: from.count }, (_, i) => from.seconds * 2 ** i);
+    const buckets = doubling(from.seconds, from.count);
     return metrics.histogram({ name, help, buckets, isFine: from.isFine ?? false });
   };
   return {

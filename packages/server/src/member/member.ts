@@ -189,6 +189,11 @@ export class Member implements MemberCore {
     return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.term, leaderId };
   }
 
+  /** Returns a response header with the store's current revision. */
+  currentHeader(): ResponseHeader {
+    return this.header(this.store.currentRevision);
+  }
+
   /** Returns the leader, the term and the log indexes, for the Status RPC and metrics. */
   raftStatus(): BasicStatus {
     return this.#replication.status();

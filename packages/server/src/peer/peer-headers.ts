@@ -3,7 +3,7 @@
  * compatible versions. Texts and status codes are etcd's, because Go members act on them.
  */
 
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
 import {
@@ -117,7 +117,7 @@ export function incompatibility(headers: LinkHeaders, self: PeerIdentity): strin
 /** Returns a plain text response, with the trailing newline that Go adds. */
 export function textResponse(self: PeerIdentity, status: number, text: string): LinkResponse {
   const headers = { ...responseHeaders(self), "Content-Type": "text/plain; charset=utf-8" };
-  return { status, headers, body: new TextEncoder().encode(`${text}\n`) };
+  return { status, headers, body: encodeText(`${text}\n`) };
 }
 
 /** Returns a response with the standard headers and no body. */

@@ -1,10 +1,11 @@
 /** The `etcd_network_*` metrics of the traffic between members; names and labels are etcd's. */
 
+import { doubling } from "../lib/doubling.ts";
 import type { Counter, Gauge, Histogram, Metrics } from "../ports/index.ts";
 import { formatId } from "../state/membership/index.ts";
 
-const roundTripBuckets = Array.from({ length: 16 }, (_, i) => 0.0001 * 2 ** i);
-const snapshotBuckets = Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i);
+const roundTripBuckets = doubling(0.0001, 16);
+const snapshotBuckets = doubling(0.1, 10);
 
 /** Metrics of the traffic with one peer. */
 export interface PeerMetrics {

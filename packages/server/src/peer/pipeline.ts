@@ -7,6 +7,7 @@
  */
 import { raftpb } from "@etcd-ts/proto";
 import { type Message, MessageType } from "@etcd-ts/raft";
+import { messageOf } from "../lib/as-error.ts";
 import type { PeerConnector, PeerIdentity } from "../ports/index.ts";
 import { requestHeaders, textOf } from "./peer-headers.ts";
 import type { UrlPicker } from "./url-picker.ts";
@@ -104,7 +105,7 @@ export class Pipeline {
       return `rejected with status ${response.status}: ${textOf(response)}`;
     } catch (error) {
       urls.failed(url);
-      return error instanceof Error ? error.message : String(error);
+      return messageOf(error);
     }
   }
 }

@@ -3,9 +3,10 @@
  * to the member. A refusal that etcd also makes has etcd's status and text. The refusal of a sender or of its Raft
  * message is logged once per member and reason.
  */
-import { DecodeError } from "@etcd-ts/proto";
+import { DecodeError, encodeText } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";
 import { MessageType } from "@etcd-ts/raft";
+import { messageOf } from "../lib/as-error.ts";
 import { FrameBuffer } from "../lib/frame-buffer.ts";
 import type {
   ArrivedRequest,
@@ -69,7 +70,7 @@ export class RaftEndpoint implements PeerEndpoint {
     const receiver = this.#parts.receiver();
     if (request.path === "/raft/probing") {
       const probed = { OK: true, Now: new Date(this.#parts.clock.wallMs()).toISOString() };
-      return { status: 200, headers: probeHeaders, body: new TextEncoder().encode(`${JSON.stringify(probed)}\n`) };
+      return { status: 200, headers: probeHeaders, body: encodeText(`${JSON.stringify(probed)}\n`) };
     }
     if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     if (request.path === "/raft") return this.#posted(request, { body, receiver });
@@ -103,7 +104,7 @@ export class RaftEndpoint implements PeerEndpoint {
       await this.#receive(message, { receiver, content: remaining(rest, content), isDatabase });
       return emptyResponse(self, 204);
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       log.warn("failed to receive a database snapshot", { "remote-addr": request.remoteAddress, error: text });
       return textResponse(self, isMalformed(error) ? 400 : 500, `failed to save KV snapshot (${text})`);
     }

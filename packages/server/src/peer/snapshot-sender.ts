@@ -5,6 +5,7 @@
  * its store with such content, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
+import { messageOf } from "../lib/as-error.ts";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";
 import { formatId } from "../state/membership/index.ts";
 import { requestHeaders, textOf } from "./peer-headers.ts";
@@ -103,7 +104,7 @@ async function post(
     return response.status === 204 ? undefined : `rejected with status ${response.status}: ${textOf(response)}`;
   } catch (error) {
     urls.failed(url);
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }
 

@@ -3,6 +3,7 @@
  * `PeerStatus` logs an error only if it differs from the previous one.
  */
 import type { Message } from "@etcd-ts/raft";
+import { messageOf } from "../lib/as-error.ts";
 import type {
   Clock,
   LinkHeaders,
@@ -132,7 +133,7 @@ export class StreamReader {
     try {
       decoder.push(chunk, messages);
     } catch (error) {
-      this.#events.onBroken(error instanceof Error ? error.message : String(error));
+      this.#events.onBroken(messageOf(error));
       this.#stream?.close();
     }
     if (messages.length > 0) this.#events.onMessages(messages, chunk.length);

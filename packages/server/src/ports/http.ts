@@ -77,8 +77,11 @@ export interface HttpResponse {
   readonly isAscii?: boolean;
 }
 
+/** A response, which is either ready or pending. */
+export type HttpAnswer = HttpResponse | Promise<HttpResponse>;
+
 /** Handles any request. A thrown error is logged and results in HTTP 500. */
-export type HttpHandler = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>;
+export type HttpHandler = (request: HttpRequest) => HttpAnswer;
 
 /** Handles the requests that match its route, and returns `undefined` for others. */
-export type HttpRoute = (request: HttpRequest) => HttpResponse | Promise<HttpResponse> | undefined;
+export type HttpRoute = (request: HttpRequest) => HttpAnswer | undefined;

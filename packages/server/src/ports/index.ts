@@ -20,7 +20,7 @@ export type { DirectoryLock, Disk, DiskDone, DiskErrorCode, DiskFile, DiskStat, 
 export { DiskError, diskErrorCodes } from "./disk.ts";
 export type { DnsResolver, HostDirectory, HostLookup, ServiceRecord } from "./dns.ts";
 export { forwardTypes, ignoresRequestIds, isForward } from "./forward-types.ts";
-export type { ClientSignal, HttpHandler, HttpRequest, HttpResponse, HttpRoute, HttpTls } from "./http.ts";
+export type { ClientSignal, HttpAnswer, HttpHandler, HttpRequest, HttpResponse, HttpRoute, HttpTls } from "./http.ts";
 export type { LogFields, Logger, LogLevel, LogRotation } from "./logger.ts";
 export { silentLogger } from "./logger.ts";
 export type {

@@ -1,5 +1,5 @@
 /** Reads and replaces small text files through the disk port. */
-import { decodeDocument } from "@etcd-ts/proto";
+import { decodeDocument, encodeText } from "@etcd-ts/proto";
 import { ended } from "../lib/ended.ts";
 import type { Disk } from "./disk.ts";
 
@@ -22,7 +22,7 @@ export async function replaceTextFile(disk: Disk, { path, text }: { path: string
   await disk.remove(`${path}.tmp`);
   const file = await disk.open(`${path}.tmp`, "create");
   try {
-    await ended((done) => file.write([new TextEncoder().encode(text)], 0, done));
+    await ended((done) => file.write([encodeText(text)], 0, done));
     await file.sync();
   } finally {
     await file.close();

@@ -36,16 +36,6 @@ export function folderCallsUntil(signal: AbortSignal): FolderCalls {
   return Object.fromEntries(calls) as FolderCalls;
 }
 
-/** Returns the result of a file operation, or undefined if the file does not exist. */
-export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await operation;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
-}
-
 /** Makes a call for a tool that runs as root; see `owner-guard.ts`. */
 async function guardedCall(request: Omit<FolderRequest, "id">, signal: AbortSignal): Promise<unknown> {
   const args = request.args.slice(0, 1);

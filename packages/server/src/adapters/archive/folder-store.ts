@@ -11,7 +11,8 @@ import { type FolderLocation, isPlainName } from "../../features/backup/archive/
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
-import { folderCallsUntil, unlessMissing } from "./folder-access.ts";
+import { unlessMissing } from "../unless-missing.ts";
+import { folderCallsUntil } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";
 import { requireMounted } from "./unmounted-share.ts";
 

@@ -12,6 +12,7 @@ import type {
   S3ServiceException,
 } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../features/backup/archive/index.ts";
+import { byName } from "../../lib/by-name.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from "./aws-sdk.ts";
 import { describeS3Failure, putRequest } from "./s3-client.ts";
@@ -194,10 +195,6 @@ export class S3Store implements ObjectStore {
 /** Returns whether a response is a listing. The SDK reads any other document, and no body at all, as an empty one. */
 function isListing({ IsTruncated, Contents = [], CommonPrefixes = [] }: ListObjectsV2CommandOutput): boolean {
   return typeof IsTruncated === "boolean" || Contents.length + CommonPrefixes.length > 0;
-}
-
-function byName(a: ObjectInfo, b: ObjectInfo): number {
-  return a.name < b.name ? -1 : 1;
 }
 
 function isTransient(error: Error): boolean {

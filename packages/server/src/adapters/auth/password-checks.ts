@@ -8,6 +8,7 @@
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { availableParallelism } from "node:os";
+import { Semaphore } from "../../lib/semaphore.ts";
 import { type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 
 const rememberedMax = 100_000;
@@ -33,7 +34,7 @@ interface Check {
 /** Adds a cache and a concurrency limit to `Passwords`. Rejects with `PasswordsBusyError` when the queue is full. */
 export class PasswordChecks implements Passwords {
   readonly #passwords: Passwords;
-  readonly #line: PasswordLine;
+  readonly #turns: Semaphore;
   readonly #key = randomBytes(32);
   /**
    * Digests of verified (hash, password) pairs, oldest first. A password change alters the hash, so old entries stop
@@ -41,16 +42,14 @@ export class PasswordChecks implements Passwords {
    */
   readonly #right = new Set<string>();
   readonly #checks = new Map<string, Check>();
-  readonly #waiting: (() => void)[] = [];
-  #running = 0;
 
   constructor(passwords: Passwords, line: PasswordLine = wholeLine) {
     this.#passwords = passwords;
-    this.#line = line;
+    this.#turns = new Semaphore({ ...line, tooMany: () => new PasswordsBusyError("too many passwords to check") });
   }
 
   hash(password: string): Promise<string> {
-    return this.#inTurn(() => this.#passwords.hash(password));
+    return this.#turns.run(() => this.#passwords.hash(password));
   }
 
   matches(password: string, hash: string, isWanted: () => boolean = () => true): Promise<boolean> {
@@ -74,25 +73,11 @@ export class PasswordChecks implements Passwords {
         this.#checks.delete(digest);
       }
     };
-    const result = this.#inTurn(check);
+    const result = this.#turns.run(check);
     this.#checks.set(digest, { result, wanted });
     // Remove the entry on a rejection: a check that a full queue rejected never ran, so it did not remove its own
     // entry.
     result.catch(() => this.#checks.delete(digest));
     return result;
-  }
-
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#running < this.#line.runningMax) this.#running++;
-    else if (this.#waiting.length >= this.#line.waitingMax) throw new PasswordsBusyError("too many passwords to check");
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      // Hand the slot directly to the next queued check; the running count stays the same.
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running--;
-      else next();
-    }
   }
 }

@@ -4,7 +4,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { boundAddress, listenOn } from "../net/bound-address.ts";
+import { boundAddress, type ListenAddress, listenOn } from "../net/bound-address.ts";
 import {
   type ConnectionGate,
   ConnectionLimit,
@@ -27,7 +27,7 @@ interface ConnectionTargets extends HttpTargets {
 
 /** Listen address, TLS configuration and connection handlers of a `ClientListener`. */
 export interface ClientListenerOptions {
-  readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
+  readonly where: ListenAddress;
   /** The certificates and TLS settings; undefined for a listener without TLS. */
   readonly tls: TlsMaterial | undefined;
   readonly targets: ConnectionTargets;

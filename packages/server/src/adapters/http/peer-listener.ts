@@ -11,7 +11,7 @@ import {
 import { createServer, type Server, type Socket } from "node:net";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ArrivedRequest, Clock, LinkHeaders, LinkResponse, Logger, PeerEndpoint } from "../../ports/index.ts";
-import { boundAddress, listenOn } from "../net/bound-address.ts";
+import { boundAddress, type ListenAddress, listenOn } from "../net/bound-address.ts";
 import { connectionShares, descriptorLimit } from "../net/connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "../net/evicting-limit.ts";
 import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
@@ -33,7 +33,7 @@ const bodyBytesMax = 64 * 1024 * 1024;
 
 /** Listen address, TLS configuration and dependencies of a `PeerListener`. */
 export interface PeerListenerOptions {
-  readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
+  readonly where: ListenAddress;
   readonly tls: TlsMaterial | undefined;
   /** Verifies a peer's address against its certificate; see `TlsAcceptorOptions`. */
   readonly checkAddress?: TlsAcceptorOptions["checkAddress"];

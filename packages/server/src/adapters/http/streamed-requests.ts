@@ -1,9 +1,9 @@
 /** The HTTP/2 requests whose body is a stream of JSON messages: the gateway's calls that stream in both directions. */
-import { allMethods } from "@etcd-ts/proto";
+import { allMethods, encodeText } from "@etcd-ts/proto";
 import type { HttpHead, MessageBoundary } from "@etcd-ts/wire";
 
 const streamedPaths = new Set(allMethods.flatMap(({ kind, gatewayPaths }) => (kind === "bidi" ? gatewayPaths : [])));
-const [quote, backslash, openBrace, openBracket, closeBrace, closeBracket] = new TextEncoder().encode('"\\{[}]');
+const [quote, backslash, openBrace, openBracket, closeBrace, closeBracket] = encodeText('"\\{[}]');
 
 /** Returns how to split the body of such a request into messages, or undefined for any other request. */
 export function boundaryFor({ method, target }: HttpHead): MessageBoundary | undefined {

@@ -1,10 +1,11 @@
 /**
  * Finds and reads the files that a log was rotated into, by the member or by logrotate, plain or compressed with gzip.
  */
-import { type FileHandle, open, readdir, stat } from "node:fs/promises";
+import { open, readdir, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline, type Readable } from "node:stream";
 import { constants, createGunzip } from "node:zlib";
+import { unlessMissing } from "../unless-missing.ts";
 
 const gzipSuffix = ".gz";
 const readBytes = 256 * 1024;
@@ -61,20 +62,11 @@ export async function* piecesOf(path: string): AsyncGenerator<string> {
 }
 
 async function openText(path: string): Promise<Readable | undefined> {
-  const plain = await openIfPresent(path);
+  const plain = await unlessMissing(open(path));
   if (plain !== undefined) return plain.createReadStream({ highWaterMark: readBytes });
-  const compressed = await openIfPresent(path + gzipSuffix);
+  const compressed = await unlessMissing(open(path + gzipSuffix));
   if (compressed === undefined) return undefined;
   // A file truncated by a crash is read up to the truncation. Errors reach the reader through the last stream.
   const gunzip = createGunzip({ chunkSize: readBytes, finishFlush: constants.Z_SYNC_FLUSH });
   return pipeline(compressed.createReadStream(), gunzip, () => {});
-}
-
-async function openIfPresent(path: string): Promise<FileHandle | undefined> {
-  try {
-    return await open(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
 }

@@ -36,7 +36,7 @@ export class LeapingClock implements Clock {
     const waiting: Waiting = {
       dueMs: this.nowMs() + delayMs,
       run,
-      timer: this.#arm(delayMs, () => this.#fire(waiting)),
+      timer: this.#real.setTimer(delayMs, () => this.#fire(waiting)),
     };
     this.#waiting.add(waiting);
     return {
@@ -65,7 +65,7 @@ export class LeapingClock implements Clock {
     const nowMs = this.nowMs();
     for (const waiting of [...this.#waiting].sort((a, b) => a.dueMs - b.dueMs)) {
       waiting.timer.cancel();
-      waiting.timer = this.#arm(Math.max(0, waiting.dueMs - nowMs), () => this.#fire(waiting));
+      waiting.timer = this.#real.setTimer(Math.max(0, waiting.dueMs - nowMs), () => this.#fire(waiting));
     }
   }
 
@@ -73,10 +73,6 @@ export class LeapingClock implements Clock {
   end(): void {
     for (const { timer } of this.#waiting) timer.cancel();
     this.#waiting.clear();
-  }
-
-  #arm(delayMs: number, run: () => void): Timer {
-    return this.#real.setTimer(delayMs, run);
   }
 
   #fire(waiting: Waiting): void {

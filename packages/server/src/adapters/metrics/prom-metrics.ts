@@ -4,7 +4,6 @@
  * concatenation. prom-client supplies the process_* and nodejs_* families. Loading it takes a tenth of the startup
  * time, so that is deferred until the first scrape or until a started server calls `observeProcess`.
  */
-import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { Registry } from "prom-client";
 import { assert } from "../../lib/assert.ts";
@@ -21,6 +20,7 @@ import type {
 } from "../../ports/index.ts";
 import { usedDescriptors } from "../os/descriptor-watch.ts";
 import { nextTurn } from "../os/real-timers.ts";
+import { readProcFile } from "../read-proc-file.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics, replacedNodeMetrics } from "./runtime-metrics.ts";
 
@@ -314,24 +314,13 @@ class HistogramSeries implements Histogram, Series {
 
 /** Returns a traffic counter of this process's network namespace (Linux has none per process); 0 on other systems. */
 function networkOctets(field: string): number {
-  try {
-    const lines = readFileSync("/proc/self/net/netstat", "utf8").split("\n");
-    const [names = [], values = []] = lines.filter((line) => line.startsWith("IpExt:")).map((line) => line.split(" "));
-    return Number(values[names.indexOf(field)] ?? 0);
-  } catch {
-    return 0;
-  }
+  const lines = readProcFile("/proc/self/net/netstat").split("\n");
+  const [names = [], values = []] = lines.filter((line) => line.startsWith("IpExt:")).map((line) => line.split(" "));
+  return Number(values[names.indexOf(field)] ?? 0);
 }
 
 /** Returns a soft limit by its name in /proc/self/limits. "unlimited" becomes Go's largest unsigned integer. */
 export function limitOf(name: string): number {
-  try {
-    const line = readFileSync("/proc/self/limits", "utf8")
-      .split("\n")
-      .find((one) => one.startsWith(name));
-    const soft = line?.slice(name.length).trim().split(/\s+/)[0];
-    return soft === "unlimited" ? 2 ** 64 : Number(soft ?? 0);
-  } catch {
-    return 0;
-  }
+  const soft = new RegExp(`^${name}\\s+(\\S+)`, "m").exec(readProcFile("/proc/self/limits"))?.[1];
+  return soft === "unlimited" ? 2 ** 64 : Number(soft ?? 0);
 }

@@ -3,9 +3,9 @@
  * memory and threads keep working. Go-specific metrics (goroutines, allocator internals) are omitted; `nodejs_*` has
  * more detail.
  */
-import { readFileSync } from "node:fs";
 import type { Metrics } from "../../ports/index.ts";
 import { processHeapUse } from "../os/heap-use.ts";
+import { readProcFile } from "../read-proc-file.ts";
 import { residentBytes } from "./resident-memory.ts";
 
 const figures: readonly [name: string, help: string, read: () => number][] = [
@@ -76,9 +76,5 @@ export function declareRuntimeMetrics(metrics: Metrics): void {
 
 /** Returns the thread count of this process; 0 if it is unavailable. */
 function threadCount(): number {
-  try {
-    return Number(/^Threads:\s+(\d+)$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? 0);
-  } catch {
-    return 0;
-  }
+  return Number(/^Threads:\s+(\d+)$/m.exec(readProcFile("/proc/self/status"))?.[1] ?? 0);
 }

@@ -1,4 +1,5 @@
 /** Binds a server to an address by the rules of Go's `net.Listen`, and reports the bound address. */
+import { once } from "node:events";
 import { existsSync, statSync, unlinkSync } from "node:fs";
 import { type AddressInfo, connect, type ListenOptions, type Server } from "node:net";
 import { dirname } from "node:path";
@@ -68,14 +69,8 @@ function codeOf(error: unknown): string {
 /** Listen backlog, subject to the system limit. Many clients reconnecting at once exceed Node's default of 511. */
 const backlog = 4_096;
 
-function listen(server: Server, where: ListenOptions): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ ...where, backlog }, () => {
-      server.removeListener("error", reject);
-      resolve();
-    });
-  });
+async function listen(server: Server, where: ListenOptions): Promise<void> {
+  await once(server.listen({ ...where, backlog }), "listening");
 }
 
 /** Returns the bound address of a server: `host:port`, or the path of a Unix socket. */

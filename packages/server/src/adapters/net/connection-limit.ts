@@ -3,8 +3,8 @@
  * needed for the WAL, the store, snapshots, log files, certificates and outgoing connections. Client, peer and metrics
  * listeners each have their own share, so a leak on one kind of listener does not lock out the others.
  */
-import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
+import { readProcFile } from "../read-proc-file.ts";
 
 /** File descriptors reserved for files and outgoing connections, as in etcd. */
 const descriptorsReserved = 150;
@@ -98,10 +98,5 @@ export class ConnectionLimit implements ConnectionGate {
 
 /** Returns the open file limit of this process; infinity if it is unlimited or unavailable. */
 export function descriptorLimit(): number {
-  try {
-    const line = /^Max open files\s+(\S+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
-    return line === undefined || line === "unlimited" ? Number.POSITIVE_INFINITY : Number(line);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  return Number(/^Max open files\s+(\d+)/m.exec(readProcFile("/proc/self/limits"))?.[1] ?? Number.POSITIVE_INFINITY);
 }

@@ -10,7 +10,7 @@ import type { TlsConfig } from "../../ports/index.ts";
 import { Authority, type Issued } from "../testing/authority.ts";
 import { type Greeted, type Greeter, greet, openGreeter, plainTls } from "../testing/tls-greeter.ts";
 import type { TlsAcceptorOptions } from "./tls-acceptor.ts";
-import { alternativeNamesOf, commonNameOf } from "./tls-identity.ts";
+import { alternativeNamesOf, commonNameIn } from "./tls-identity.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "tls-acceptor-"));
 const cleanups: (() => void)[] = [];
@@ -106,7 +106,10 @@ test("a client cannot renegotiate to present another certificate", async () => {
 test("with client certificates required, a client with a certificate from the trusted CA is accepted and identified by its CN", async () => {
   const { port, admitted } = await start(mutual);
   assert.equal(await said(port, alice), "hello");
-  assert.deepEqual(admitted.map(commonNameOf), ["alice"]);
+  assert.deepEqual(
+    admitted.map((socket) => commonNameIn(socket.getPeerCertificate())),
+    ["alice"],
+  );
 });
 
 test("setting a trusted CA makes client certificates mandatory even without clientCertAuth, as in etcd", async () => {
@@ -121,7 +124,10 @@ test("a client that resumes a session is accepted with the same identity", async
     assert.equal(await said(port, { ...alice, maxVersion, session }), "hello");
     assert.equal(admitted.at(-1)!.isSessionReused(), true);
   }
-  assert.deepEqual(admitted.map(commonNameOf), ["alice", "alice", "alice", "alice"]);
+  assert.deepEqual(
+    admitted.map((socket) => commonNameIn(socket.getPeerCertificate())),
+    ["alice", "alice", "alice", "alice"],
+  );
 });
 
 test("allowed host names are matched against the SANs, not the common name", async () => {

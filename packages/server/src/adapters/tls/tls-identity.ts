@@ -5,12 +5,6 @@ import { certificateOf, hasAlternativeName } from "@etcd-ts/wire/node";
 import type { CertificateNames } from "../../peer/index.ts";
 import type { HttpTls } from "../../ports/index.ts";
 
-/** Returns the common name (CN) of the client certificate; empty if there is no verified certificate. */
-export function commonNameOf(socket: TLSSocket): string {
-  const certificate = verifiedCertificate(socket);
-  return certificate === undefined ? "" : commonNameIn(certificate);
-}
-
 /** Returns a certificate's common name, or an empty string. Of several, the last in subject order is used, as in Go. */
 export function commonNameIn(certificate: PeerCertificate): string {
   const names: unknown = certificate.subject?.CN;

@@ -19,9 +19,10 @@ import {
   type WitnessStore,
   witnessObjectBytesMax,
 } from "../../ports/index.ts";
-import { folderCallsUntil, unlessMissing } from "../archive/folder-access.ts";
+import { folderCallsUntil } from "../archive/folder-access.ts";
 import type { FolderCalls } from "../archive/folder-calls.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
+import { unlessMissing } from "../unless-missing.ts";
 
 /**
  * Maximum number of attempts for one read. Retries are needed because, during a swap, a read can see no `.head` file,

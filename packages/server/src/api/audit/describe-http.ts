@@ -5,6 +5,7 @@
 import { decodeText, grpcCodes } from "@etcd-ts/proto";
 import type { ClientRequest, RequestResult } from "../../member/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import { unescapedBytes } from "../http/index.ts";
 import type { AuditEvent, AuditKey } from "./audit-event.ts";
 import { keyText } from "./key-text.ts";
 
@@ -14,7 +15,6 @@ import { keyText } from "./key-text.ts";
  */
 const bodyStartMax = 8_192;
 const insufficientCredentials = "110";
-const encoder = new TextEncoder();
 
 /** Returns whether a request failed because its client is not authenticated or lacks a permission. */
 export function isDeniedHttp({ http }: RequestResult): boolean {
@@ -58,9 +58,7 @@ function outcomeOf(result: RequestResult): AuditEvent {
  * UTF-8.
  */
 function pathText(path: string): string {
-  const parts = path.split(/%([\da-f]{2})/i);
-  const bytes = parts.flatMap((part, at) => (at % 2 === 1 ? [Number.parseInt(part, 16)] : [...encoder.encode(part)]));
-  return keyText(Uint8Array.from(bytes));
+  return keyText(unescapedBytes(path));
 }
 
 function errorCodeOf(response: HttpResponse): string | undefined {

@@ -5,8 +5,9 @@
 
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
+import { byName } from "../../lib/by-name.ts";
 import { alarmName } from "../../state/alarm/index.ts";
-import { compareText, formatId, type ReadonlyMember } from "../../state/membership/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
@@ -49,9 +50,7 @@ export function clusterReport(parts: ClusterReportParts): ClusterReport {
     isReadOnly,
     authRevision: member.auth.store.revision,
     replica: member.replica.status(),
-    members: membership.members
-      .toSorted((left, right) => compareText(left.name, right.name))
-      .map((one) => memberSummary(one, reportBy(one.id), view)),
+    members: membership.members.toSorted(byName).map((one) => memberSummary(one, reportBy(one.id), view)),
     alarms: alarms.map((one) => ({ memberId: formatId(one.memberId), kind: alarmName(one.alarm) })),
     events: watch.events,
   };

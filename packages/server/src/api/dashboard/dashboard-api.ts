@@ -3,7 +3,7 @@
  * `member=ID`, which forwards the request to that member.
  */
 
-import { decodeDocument, grpcCodes, KeyValue, keysBelow } from "@etcd-ts/proto";
+import { decodeDocument, encodeText, grpcCodes, KeyValue, keysBelow } from "@etcd-ts/proto";
 import { encodeBase64 } from "@etcd-ts/wire";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -46,10 +46,12 @@ const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
 
+type Answerer = (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>;
+
 /** Authorizes the requests below the dashboard's `api/` path, and dispatches them by route name. */
 export class DashboardApi {
   readonly #parts: DashboardApiParts;
-  readonly #answers = new Map<string, (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>>([
+  readonly #answers = new Map<string, Answerer>([
     ["cluster", (request) => this.#cluster(request)],
     ["history", (_request, query) => this.#history(query)],
     ["slow", (request, query) => this.#slow(request, query)],
@@ -81,17 +83,14 @@ export class DashboardApi {
     return give && this.#guarded(request, give);
   }
 
-  async #guarded(
-    request: HttpRequest,
-    give: (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>,
-  ): Promise<HttpResponse> {
+  async #guarded(request: HttpRequest, give: Answerer): Promise<HttpResponse> {
     if (request.method !== "GET") return errorResponse(405, "method not allowed: use GET", grpcCodes.unimplemented);
     return (await this.#parts.guard.refusalOf(request)) ?? give(request, new URLSearchParams(request.query));
   }
 
   async #cluster(request: HttpRequest): Promise<HttpResponse> {
     const { member, clock, reports, watch, isReadOnly, auditFailure } = this.#parts;
-    const others = member.membership.members.filter(({ id }) => id !== member.memberId);
+    const others = member.membership.others(member.memberId);
     await reports.refresh(others);
     watch.look();
     const response = clusterReport({
@@ -206,7 +205,7 @@ export class DashboardApi {
     if (!(Number.isSafeInteger(offset) && offset >= 0)) return invalid("offset must be a non-negative integer");
     const refusal = await this.#parts.guard.refusalToRead(request, keysBelow(prefix));
     if (refusal !== undefined) return refusal;
-    const separator = new TextEncoder().encode(query.get("separator") ?? "/");
+    const separator = encodeText(query.get("separator") ?? "/");
     const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
     const children = childrenOf(this.#parts.member.store, wanted);
     return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: encodeBase64(name), ...rest })));

@@ -7,7 +7,7 @@
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, PageFiles } from "../../ports/index.ts";
-import { pageNotFound, refuseMethod } from "../http/index.ts";
+import { isGetOrHead, pageNotFound, refuseMethod } from "../http/index.ts";
 import type { DashboardApi } from "./dashboard-api.ts";
 import { errorResponse } from "./json-responses.ts";
 
@@ -36,7 +36,7 @@ export function createDashboardPages({ files, api, others }: DashboardPagesParts
     const other = Object.hasOwn(others, name) ? others[name] : undefined;
     if (other === undefined || path === `api/${name}`)
       return api.answer(path.slice("api/".length), request) ?? pageNotFound();
-    const isRead = request.method === "GET" || request.method === "HEAD";
+    const isRead = isGetOrHead(request);
     if (!isRead && request.headers[pageHeader] === undefined)
       return errorResponse(403, `requests to the dashboard need the header ${pageHeader}`, grpcCodes.permissionDenied);
     return other(moved(request, path.slice("api".length))) ?? pageNotFound();

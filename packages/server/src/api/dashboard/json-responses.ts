@@ -1,7 +1,7 @@
 /** Uncacheable JSON responses, and errors in the gateway's format. */
+import { encodeText } from "@etcd-ts/proto";
 import type { HttpResponse } from "../../ports/index.ts";
 
-const encoder = new TextEncoder();
 const headers = {
   "Content-Type": "application/json",
   "Cache-Control": "no-store",
@@ -17,7 +17,7 @@ export function jsonResponse(value: object): HttpResponse {
 /** Returns a streaming response with one line `{"result": …}` per value, as the gateway writes streams. */
 export function jsonLines(values: AsyncIterable<object>): HttpResponse {
   const lines = async function* () {
-    for await (const result of values) yield encoder.encode(`${JSON.stringify({ result })}\n`);
+    for await (const result of values) yield encodeText(`${JSON.stringify({ result })}\n`);
   };
   return { status: 200, headers, body: lines() };
 }

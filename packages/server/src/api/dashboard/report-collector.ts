@@ -3,6 +3,7 @@
  * with one request in flight. A hung member keeps its connections open for seconds, but polling detects it because it
  * stops responding.
  */
+import { within } from "../../lib/wait.ts";
 import { requestSection } from "../../member/index.ts";
 import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
@@ -68,13 +69,7 @@ export class ReportCollector {
     const first = members.filter(({ id }) => !this.#asked.has(id));
     const responses = members.map((member) => this.#ask(member));
     if (first.length === 0) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(firstWaitMs, resolve);
-      void Promise.all(responses).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(this.#clock, firstWaitMs, Promise.all(responses));
   }
 
   /** Returns whether a member that has responded before has stopped responding. */

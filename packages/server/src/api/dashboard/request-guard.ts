@@ -4,7 +4,7 @@
  * limits and the audit log apply to it too.
  */
 
-import { grpcCodes } from "@etcd-ts/proto";
+import { encodeText, grpcCodes } from "@etcd-ts/proto";
 import { encodeBase64 } from "@etcd-ts/wire";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import type { Auth, Login } from "../../state/auth/index.ts";
@@ -26,8 +26,6 @@ export interface RequestGuardParts {
   /** Returns whether the sender of a request may read these keys, without making a call. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean;
 }
-
-const encoder = new TextEncoder();
 
 /** Authorizes requests with the credentials of their sender. */
 export class RequestGuard {
@@ -95,6 +93,6 @@ export class RequestGuard {
   async #ask(request: HttpRequest, path: string, body: object): Promise<HttpResponse> {
     const { headers, tls, remoteAddress, signal, connectionSignal } = request;
     const call = { method: "POST", path, query: "", headers, tls, remoteAddress, signal, connectionSignal };
-    return (await this.#parts.gateway({ ...call, body: encoder.encode(JSON.stringify(body)) }))!;
+    return (await this.#parts.gateway({ ...call, body: encodeText(JSON.stringify(body)) }))!;
   }
 }

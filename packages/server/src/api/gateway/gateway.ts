@@ -8,6 +8,7 @@ import {
   allMethods,
   decodeText,
   EtcdError,
+  encodeText,
   grpcCodes,
   type MethodInfo,
   methodRulesOf,
@@ -16,7 +17,7 @@ import {
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
-import { retryAfterHeader } from "../http/index.ts";
+import { plainError, retryAfterHeader } from "../http/index.ts";
 import {
   type Caller,
   type CallObserver,
@@ -38,12 +39,10 @@ import type { WholeLines } from "./whole-lines.ts";
 type Method = MethodInfo<unknown, unknown>;
 
 const jsonHeaders = { "Content-Type": "application/json" } as const;
-const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
 /** Maximum number of requests in the body of a streaming call. */
 const requestsMax = 10_000;
-const encoder = new TextEncoder();
-const lineStart = encoder.encode('{"result":');
-const lineEnd = encoder.encode("}\n");
+const lineStart = encodeText('{"result":');
+const lineEnd = encodeText("}\n");
 
 /** The dependencies of the JSON gateway: the in-process call dispatcher, and a logger for unexpected failures. */
 export interface GatewayParts {
@@ -85,7 +84,7 @@ export function createGateway({ calls, log, observed, wholeLines, dialect = gate
     };
 
     if (webSocket !== undefined) return acceptWebSocket(request, { messages: webSocket, respond, wholeLines });
-    if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
+    if (request.method !== "POST") return plainError(405, "Method Not Allowed");
     return respond(request);
   };
 }
@@ -192,7 +191,7 @@ async function* lines(
     if (transcoder !== undefined) throw error;
     // Include the field names of both old and new etcd releases.
     const last = { code, grpc_code: code, http_code: dialect.httpStatusOf(code), message };
-    yield encoder.encode(`${JSON.stringify({ error: last })}\n`);
+    yield encodeText(`${JSON.stringify({ error: last })}\n`);
   } finally {
     await responses.return();
   }

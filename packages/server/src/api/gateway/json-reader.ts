@@ -4,8 +4,9 @@
  * `null` counts as an omitted field. Unknown fields and unknown enum names are ignored.
  */
 
-import type { FieldInfo, MessageType } from "@etcd-ts/proto";
+import { encodeText, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { decodeBase64 } from "@etcd-ts/wire";
+import { isObject } from "../../lib/parse-json.ts";
 import type { BytesForm } from "./json-writer.ts";
 
 /** Thrown for a JSON value that has the wrong type or range for its field. */
@@ -15,7 +16,6 @@ export class JsonFieldError extends Error {
 
 /** Maximum nesting depth, which is more than any valid transaction needs. */
 const depthMax = 256;
-const encoder = new TextEncoder();
 const ranges = {
   int64: { min: -(2n ** 63n), max: 2n ** 63n - 1n },
   uint64: { min: 0n, max: 2n ** 64n - 1n },
@@ -43,7 +43,7 @@ interface Place {
 }
 
 function readMessage(type: MessageType<unknown>, value: unknown, place: Place): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) throw misfit(place, "an object", value);
+  if (!isObject(value)) throw misfit(place, "an object", value);
   if (place.depth > depthMax) throw new JsonFieldError(`${place.path}: nested too deeply`);
   const slip = place.findSlip?.(type, value);
   if (slip !== undefined) throw new JsonFieldError(`${place.path || "the body"}: ${slip}`);
@@ -149,7 +149,7 @@ function wholeOf(value: unknown): bigint | undefined {
 /** Decodes a bytes field in the given form. With `?encoding=utf8`, binary data is written as `{"base64": "…"}`. */
 function readBytes(value: unknown, place: Place): Uint8Array {
   const isPlain = place.form === "utf8";
-  if (isPlain && typeof value === "string") return encoder.encode(value);
+  if (isPlain && typeof value === "string") return encodeText(value);
   const text = isPlain ? (value as { base64?: unknown } | null)?.base64 : value;
   if (typeof text !== "string") throw misfit(place, isPlain ? 'a string or {"base64": "…"}' : "a base64 string", value);
 

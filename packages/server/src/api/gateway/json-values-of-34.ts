@@ -2,6 +2,7 @@
  * Splits a body into JSON values as Go's `encoding/json` does, for a gateway that emulates etcd 3.4. Literals keep
  * their spelling, and invalid JSON is rejected at the same character with the same message. It uses no recursion.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { JsonSyntaxError } from "./json-values.ts";
 
 /** A parsed JSON value whose literals keep their source text, including the quotes of strings. */
@@ -202,7 +203,7 @@ const escapes: Readonly<Record<string, string>> = {
 
 /** Quotes a character as Go's error messages do. They show only the first byte of a multi-byte character. */
 function quoted(code: number): string {
-  const byte = new TextEncoder().encode(String.fromCodePoint(code))[0]!;
+  const byte = encodeText(String.fromCodePoint(code))[0]!;
   const char = String.fromCharCode(byte);
   const isControl = byte < 0x20 || byte === 0x7f;
   return `'${escapes[char] ?? (isControl ? `\\x${byte.toString(16).padStart(2, "0")}` : char)}'`;

@@ -1,14 +1,20 @@
 /** Distinguishes read-only gateway requests from those that may change something. */
-import { AlarmAction, AlarmRequest, decodeDocument, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
+import {
+  AlarmAction,
+  AlarmRequest,
+  allMethods,
+  decodeDocument,
+  methodRulesOf,
+  services,
+  TxnRequest,
+} from "@etcd-ts/proto";
 import type { HttpRequest } from "../../ports/index.ts";
 import { isReadOnly } from "../../state/mvcc/index.ts";
 import { messageFromJson } from "./json-reader.ts";
 import { jsonValues } from "./json-values.ts";
 
 const { KV, Maintenance } = services;
-const readers = Object.values(services)
-  .flatMap((service) => Object.values<{ path: string; gatewayPaths: readonly string[] }>(service))
-  .filter(({ path }) => methodRulesOf(path).isReadOnly);
+const readers = allMethods.filter(({ path }) => methodRulesOf(path).isReadOnly);
 const readerPaths = new Set(readers.flatMap(({ gatewayPaths }) => gatewayPaths));
 const transactions: readonly string[] = KV.Txn.gatewayPaths;
 const alarms: readonly string[] = Maintenance.Alarm.gatewayPaths;

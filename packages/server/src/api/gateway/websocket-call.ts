@@ -2,14 +2,14 @@
  * A gateway call over a WebSocket. As in etcd, the client's messages take the place of the POST body, and each line of
  * the response is one message. Errors are messages too, because the handshake has succeeded by then.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isForeign } from "../http/index.ts";
 import type { WholeLines } from "./whole-lines.ts";
 
-const encoder = new TextEncoder();
-const newline = encoder.encode("\n");
-const whitespace = encoder.encode(" \t\r\n");
+const newline = encodeText("\n");
+const whitespace = encodeText(" \t\r\n");
 const bearerProtocol = /^Bearer\b[\s,]*/;
 
 /** Matches the paths on which the gateway accepts a WebSocket. */
@@ -51,7 +51,7 @@ async function* responseLines(request: HttpRequest, call: WebSocketCall): AsyncG
   const headers = { ...request.headers, authorization: tokenOf(request) };
   const { body } = await respond({ headers, body: first.value, laterBodies: bodies });
 
-  if (typeof body === "string") yield encoder.encode(`${body}\n`);
+  if (typeof body === "string") yield encodeText(`${body}\n`);
   else if (body instanceof Uint8Array) yield joined([body, newline]);
   else yield* wholeLines?.join(withFinalNewline(body)) ?? withFinalNewline(body);
 }

@@ -2,7 +2,7 @@
  * Request parameters as Go's `Request.ParseForm` reads them: from body and query, with the body taking precedence and
  * the first of duplicate names winning. A malformed pair is skipped and recorded, because only some releases reject it.
  */
-import { decodeDocument } from "@etcd-ts/proto";
+import { decodeDocument, encodeText } from "@etcd-ts/proto";
 import type { HttpRequest } from "../../ports/index.ts";
 import { decodeBytes } from "./go-url.ts";
 
@@ -13,7 +13,6 @@ export interface Form {
   readonly error: string | undefined;
 }
 
-const encoder = new TextEncoder();
 const emptyForm: Form = { values: new Map(), error: undefined };
 /** The only media type whose body has parameters. */
 export const formType = "application/x-www-form-urlencoded";
@@ -63,7 +62,7 @@ function addPair(pair: string, values: Map<string, string>): string | undefined 
  * a short value stored in the v2 tree would otherwise retain a long body.
  */
 function onItsOwn(value: string, text: string): string {
-  return 2 * value.length >= text.length ? value : decodeDocument(encoder.encode(value));
+  return 2 * value.length >= text.length ? value : decodeDocument(encodeText(value));
 }
 
 function brokenEscape(text: string): string | undefined {

@@ -2,10 +2,9 @@
  * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was
  * not normalized is redirected.
  */
-import { cleanUrlPath, decodeText } from "@etcd-ts/proto";
+import { cleanUrlPath, decodeText, encodeText } from "@etcd-ts/proto";
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 
-const encoder = new TextEncoder();
 const hexPair = /%(?![0-9a-fA-F]{2})/;
 const plainEscape = /%(2[d-f]|3\d|[46][1-9a-f]|[57][\da]|5f|7e)/gi;
 
@@ -32,12 +31,17 @@ export function isLossyPath(path: string): boolean {
 
 /** Percent-decodes a text that may contain invalid UTF-8, which becomes U+FFFD. */
 export function decodeBytes(text: string): string {
+  return decodeText(unescapedBytes(text));
+}
+
+/** Returns the bytes that percent-encoded text stands for. A malformed escape stands for itself. */
+export function unescapedBytes(text: string): Uint8Array {
   const bytes: number[] = [];
   for (const part of text.split(/(%[0-9a-fA-F]{2})/)) {
     if (/^%[0-9a-fA-F]{2}$/.test(part)) bytes.push(Number.parseInt(part.slice(1), 16));
-    else for (const byte of encoder.encode(part)) bytes.push(byte);
+    else for (const byte of encodeText(part)) bytes.push(byte);
   }
-  return decodeText(Uint8Array.from(bytes));
+  return Uint8Array.from(bytes);
 }
 
 /** Percent-encodes a path as Go does when it writes a URL. */

@@ -15,6 +15,7 @@ export {
   isLossyPath,
   redirectOf,
   temporaryRedirect,
+  unescapedBytes,
   withCleanPaths,
   withDecodablePaths,
 } from "./go-url.ts";
@@ -24,6 +25,8 @@ export { pathProblem } from "./path-limits.ts";
 export {
   failureBody,
   failureResponse,
+  isGetOrHead,
+  isStream,
   jsonResponse,
   messageResponse,
   pageNotFound,

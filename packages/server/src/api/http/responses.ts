@@ -4,7 +4,7 @@
  */
 import { v2Errors } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
-import type { HttpResponse } from "../../ports/index.ts";
+import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { V2Failure } from "../../state/v2/index.ts";
 
 /** Returns an error as plain text, in the form of Go's HTTP library. */
@@ -63,4 +63,14 @@ export function failureResponse(failure: V2Failure, headers: Readonly<Record<str
 /** Returns the `Retry-After` header for a delay, rounded up to whole seconds; no header without a delay. */
 export function retryAfterHeader(delayMs: number | undefined): Record<string, string> {
   return delayMs === undefined ? {} : { "Retry-After": String(Math.max(1, Math.ceil(delayMs / 1000))) };
+}
+
+/** Returns whether the request's method only reads: GET or HEAD. */
+export function isGetOrHead({ method }: Pick<HttpRequest, "method">): boolean {
+  return method === "GET" || method === "HEAD";
+}
+
+/** Returns whether a response's body arrives in pieces. */
+export function isStream(body: HttpResponse["body"]): body is AsyncIterable<Uint8Array> {
+  return typeof body !== "string" && !(body instanceof Uint8Array);
 }

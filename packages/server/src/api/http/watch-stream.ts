@@ -1,4 +1,5 @@
 /** Streams a watch as a response body, until the first event, the end of the watch, or the client's disconnect. */
+import { encodeText } from "@etcd-ts/proto";
 import type { ClientSignal } from "../../ports/index.ts";
 import type { V2Event, V2Watcher } from "../../state/v2/index.ts";
 
@@ -11,14 +12,13 @@ export interface EventStreamOptions {
   readonly signal: ClientSignal;
 }
 
-const encoder = new TextEncoder();
 const ended: IteratorResult<Uint8Array> = { value: undefined, done: true };
 
 /** Returns an encoder that caches its last result, so that an event is encoded once for all of its watchers. */
 export function encodesOnce(format: (event: V2Event) => string): (event: V2Event) => Uint8Array {
   let last: { readonly event: V2Event; readonly bytes: Uint8Array } | undefined;
   return (event) => {
-    if (last?.event !== event) last = { event, bytes: encoder.encode(format(event)) };
+    if (last?.event !== event) last = { event, bytes: encodeText(format(event)) };
     return last.bytes;
   };
 }

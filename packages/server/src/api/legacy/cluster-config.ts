@@ -2,7 +2,8 @@
  * The cluster configuration of etcd 0.4 (`activeSize`, `removeDelay` and `syncInterval`), stored as JSON in a key under
  * `_etcd`. Each setting has a minimum, to which lower values are raised.
  */
-import { decodeDocument, Request } from "@etcd-ts/proto";
+import { Request } from "@etcd-ts/proto";
+import { parseObject } from "../../lib/parse-json.ts";
 import { clusterConfigPath } from "../../state/v2/index.ts";
 import type { V2Member } from "../v2/index.ts";
 
@@ -21,8 +22,7 @@ const least: ClusterConfig = { activeSize: 3, removeDelay: 2, syncInterval: 1 };
 
 /** Returns the current cluster configuration, with defaults for unset fields. */
 export function readClusterConfig(member: V2Member): ClusterConfig {
-  const fields = parseFields(new TextEncoder().encode(member.peek(clusterConfigPath)?.value ?? ""));
-  return changedConfig(defaults, fields ?? {});
+  return changedConfig(defaults, parseObject(member.peek(clusterConfigPath)?.value ?? "") ?? {});
 }
 
 /** Returns `config` updated with the numeric values in `fields`. A value below its minimum is raised to the minimum. */
@@ -46,14 +46,4 @@ export function recordClusterConfig(config: ClusterConfig): Request {
 /** Returns the request that stores a new cluster's initial configuration, with defaults for omitted fields. */
 export function recordFirstClusterConfig(config: Partial<ClusterConfig> = {}): Request {
   return recordClusterConfig(changedConfig(defaults, { ...config }));
-}
-
-/** Returns the fields of a JSON object; undefined if the bytes are not one. */
-export function parseFields(bytes: Uint8Array): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(decodeDocument(bytes));
-    return typeof value === "object" && value !== null && !Array.isArray(value) ? { ...value } : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,8 +1,8 @@
 /** Serves `/v2/keys` as releases before 2.0 did. They validated few parameters, and only when the request used them. */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
-import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../state/v2/index.ts";
-import { expirationAfter, httpWaitOf, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
+import { atMostSafe, expirationAfter, httpWaitOf, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
@@ -20,10 +20,7 @@ import { watchKeys } from "./legacy-watch.ts";
 import { anyFormValues } from "./multipart-form.ts";
 
 /** Serves the keys API; `key` is the decoded path after `/v2/keys`. Returns undefined for an unsupported method. */
-export function serveKeys(
-  request: HttpRequest,
-  parts: LegacyParts & { key: string },
-): HttpResponse | Promise<HttpResponse> | undefined {
+export function serveKeys(request: HttpRequest, parts: LegacyParts & { key: string }): HttpAnswer | undefined {
   const { key, ...rest } = parts;
   const call = { ...rest, request, values: legacyValues(request, rest), path: `${namespaces.keys}${key}` };
   const serve = handlerFor(call, handlers);
@@ -76,7 +73,7 @@ async function read(call: KeysCall): Promise<HttpResponse> {
   return { status: 200, headers: keysHeaders(call, event.storeIndex), body: legacyEvent(event, call) };
 }
 
-function put(call: KeysCall): HttpResponse | Promise<HttpResponse> {
+function put(call: KeysCall): HttpAnswer {
   const { values, traits, path } = call;
   const expiration = expirationOf(call);
   if (expiration === undefined) return parameterError(202, "Update", call);
@@ -104,7 +101,7 @@ function put(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   return dispatch(inTheirWay(swap, call), { ...call, makesNode: false });
 }
 
-function post(call: KeysCall): HttpResponse | Promise<HttpResponse> {
+function post(call: KeysCall): HttpAnswer {
   const { values, traits, path } = call;
   const expiration = expirationOf(call);
   if (expiration === undefined) return parameterError(202, "Create", call);
@@ -113,7 +110,7 @@ function post(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   return dispatch(inTheirWay({ method: "POST", path, val, dir, expiration }, call), { ...call, makesNode: true });
 }
 
-function remove(call: KeysCall): HttpResponse | Promise<HttpResponse> {
+function remove(call: KeysCall): HttpAnswer {
   const { values, traits, path, dialect } = call;
   const recursive = values.get("recursive") === "true";
   const parts = { ...call, makesNode: false };
@@ -138,8 +135,7 @@ function conditionOf(
   const index = text === undefined ? 0n : parseUnsigned(text);
   if (index === undefined) return parameterError(203, cause, call);
   if (values.get("prevValue") === "") return parameterError(201 satisfies V2ErrorCode, cause, call);
-  const safe = BigInt(Number.MAX_SAFE_INTEGER);
-  return { prevIndex: Number(index > safe ? safe : index), prevValue: values.get("prevValue") ?? "" };
+  return { prevIndex: Number(atMostSafe(index)), prevValue: values.get("prevValue") ?? "" };
 }
 
 /**

@@ -3,6 +3,7 @@
  * statistics.
  */
 
+import { byName } from "../../lib/by-name.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";
@@ -28,7 +29,7 @@ function machineUrls(parts: LegacyParts): string[] {
   const others = parts.member
     .members()
     .filter(({ id }) => id !== leader?.id)
-    .toSorted((left, right) => (left.name < right.name ? -1 : 1));
+    .toSorted(byName);
   const all = leader === undefined ? others : [leader, ...others];
   return all.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }

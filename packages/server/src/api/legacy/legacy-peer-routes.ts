@@ -3,8 +3,10 @@
  * 0.4, the admin API for the cluster configuration and machines.
  */
 
+import { byName } from "../../lib/by-name.ts";
 import { quote } from "../../lib/go-json.ts";
-import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import { parseObject } from "../../lib/parse-json.ts";
+import type { HttpAnswer, HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   decodePath,
   jsonResponse,
@@ -14,7 +16,7 @@ import {
   withDecodablePaths,
 } from "../http/index.ts";
 import { type ClusterMember, propose, whenAllowed } from "../v2/index.ts";
-import { changedConfig, parseFields, readClusterConfig, recordClusterConfig } from "./cluster-config.ts";
+import { changedConfig, readClusterConfig, recordClusterConfig } from "./cluster-config.ts";
 import { type LegacyParts, legacyTraits } from "./legacy-dialect.ts";
 import { leaderOf } from "./legacy-pages.ts";
 import { accessError, bareRedirect, textResponse } from "./legacy-responses.ts";
@@ -81,10 +83,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
 }
 
 /** Handles a machine's request to join the cluster, or redirects it to the leader. */
-function join(
-  request: HttpRequest,
-  call: LegacyParts & { readonly activeSize: number },
-): HttpResponse | Promise<HttpResponse> {
+function join(request: HttpRequest, call: LegacyParts & { readonly activeSize: number }): HttpAnswer {
   const redirect = redirectToLeadingPeer(request, call);
   if (redirect !== undefined) return redirect;
   const activeSize = call.dialect === "0.4" ? readClusterConfig(call.member).activeSize : call.activeSize;
@@ -98,13 +97,13 @@ interface AdminCall extends LegacyParts {
 /**
  * Serves the admin API. Writes need the v2 role `root`. GET requests need no credentials, as with the v2 member lists.
  */
-function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
+function guardedAdmin(request: HttpRequest, call: AdminCall): HttpAnswer | undefined {
   if (request.method === "GET" || !call.path.startsWith("/v2/admin/")) return serveAdmin(request, call);
-  const serve = (): HttpResponse | Promise<HttpResponse> => serveAdmin(request, call) ?? pageNotFound();
+  const serve = (): HttpAnswer => serveAdmin(request, call) ?? pageNotFound();
   return whenAllowed(call.guard.mayAdminister(request), { serve, refuse: () => accessError(call) });
 }
 
-function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
+function serveAdmin(request: HttpRequest, call: AdminCall): HttpAnswer | undefined {
   const { method } = request;
   const { path } = call;
   if (path === "/v2/admin/config" && method === "GET") return configResponse(call);
@@ -132,7 +131,7 @@ function configResponse({ member }: LegacyParts): HttpResponse {
 
 async function changeConfig(request: HttpRequest, call: AdminCall): Promise<HttpResponse> {
   const { member } = call;
-  const fields = parseFields(request.body);
+  const fields = parseObject(request.body);
   if (fields === undefined) return plainError(500, "invalid character in the configuration: a JSON object is needed");
   const redirect = redirectToLeadingPeer(request, call);
   if (redirect !== undefined) return redirect;
@@ -173,5 +172,5 @@ function machineNamed(name: string, call: LegacyParts): ClusterMember | undefine
 /** Returns the machines sorted by name. One that has not started yet appears with the name from its join request. */
 function machinesOf({ member }: LegacyParts): ClusterMember[] {
   const machines = member.members().map((one) => ({ ...one, name: machineName(member, one) }));
-  return machines.sort((left, right) => (left.name < right.name ? -1 : 1));
+  return machines.sort(byName);
 }

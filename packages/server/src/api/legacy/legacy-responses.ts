@@ -4,15 +4,14 @@
  */
 
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
-import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts";
-import { escapeHtml, failureBody, type RedirectForm } from "../http/index.ts";
-import type { Answer } from "../v2/index.ts";
+import { escapeHtml, failureBody, isGetOrHead, type RedirectForm } from "../http/index.ts";
 import { guessedType, type LegacyParts } from "./legacy-dialect.ts";
 
 /** Returns a text response with the content type that Go would detect. */
-export function textResponse(body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
-  return { status: 200, headers: body === "" ? headers : { "Content-Type": guessedType, ...headers }, body };
+export function textResponse(body: string): HttpResponse {
+  return { status: 200, headers: body === "" ? {} : { "Content-Type": guessedType }, body };
 }
 
 /** Returns the headers of a keys API response: the content type, the v2 index, and the Raft index and term. */
@@ -59,7 +58,7 @@ export function accessError(parts: LegacyParts): HttpResponse {
 }
 
 /** Functions that serve calls, by HTTP method. */
-export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;
+export type Handlers<Call> = ReadonlyMap<string, (call: Call) => HttpAnswer>;
 
 /**
  * Returns the handler for the request's HTTP method. HEAD uses the GET handler if the emulated release supports HEAD.
@@ -67,7 +66,7 @@ export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;
 export function handlerFor<Call extends LegacyParts & { readonly request: HttpRequest }>(
   { request: { method }, traits }: Call,
   handlers: Handlers<Call>,
-): ((call: Call) => Answer) | undefined {
+): ((call: Call) => HttpAnswer) | undefined {
   return handlers.get(method === "HEAD" && traits.servesHead ? "GET" : method);
 }
 
@@ -113,8 +112,7 @@ export function redirectToLeader(request: HttpRequest, parts: LegacyParts): Http
 /** Returns a redirect to the same path at another machine's client URL. */
 export function redirectTo(url: string, request: HttpRequest): HttpResponse {
   const location = `${url.replace(/\/$/, "")}${request.path}${request.query === "" ? "" : `?${request.query}`}`;
-  if (request.method !== "GET" && request.method !== "HEAD")
-    return { status: 307, headers: { Location: location }, body: "" };
+  if (!isGetOrHead(request)) return { status: 307, headers: { Location: location }, body: "" };
   const page = `<a href="${escapeHtml(location)}">Temporary Redirect</a>.\n\n`;
   return { status: 307, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body: page };
 }

@@ -3,7 +3,7 @@
  * responds with 404 to anything else, unless the port also serves v2.
  */
 
-import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpAnswer, HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   type CorsForm,
   corsForms,
@@ -46,7 +46,7 @@ export interface LegacyOptions {
 }
 
 /** Serves a request whose decoded path it recognizes, and returns undefined for any other request. */
-export type LegacyRoute = (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> | undefined;
+export type LegacyRoute = (request: HttpRequest, path: string) => HttpAnswer | undefined;
 
 /** Returns the HTTP handler for the client port of an emulated 0.x release. */
 export function createLegacyHandler({

@@ -2,6 +2,7 @@
  * Serves watches as the releases before 2.0 did. 0.4 sends the response headers immediately; earlier releases send them
  * with the first event.
  */
+import { encodeText } from "@etcd-ts/proto";
 import type { ClientSignal, HttpResponse } from "../../ports/index.ts";
 import type { V2Event, V2Watcher, WatchRules } from "../../state/v2/index.ts";
 import { atMostSafe, closeOnAbort, encodesOnce, eventStream, parseUnsigned } from "../http/index.ts";
@@ -56,11 +57,10 @@ async function* continued(
   first: V2Event,
   { watcher, close, format }: { watcher: V2Watcher; close: () => void; format: (event: V2Event) => string },
 ): AsyncGenerator<Uint8Array> {
-  const encoder = new TextEncoder();
   try {
-    yield encoder.encode(format(first));
+    yield encodeText(format(first));
     for (let event = await watcher.next(); event !== undefined; event = await watcher.next())
-      yield encoder.encode(format(event));
+      yield encodeText(format(event));
   } finally {
     close();
   }

@@ -5,7 +5,7 @@
  * API document.
  */
 import { Request, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
-import type { ClientSignal, Clock, HttpRequest, HttpResponse, Timer } from "../../ports/index.ts";
+import type { ClientSignal, Clock, HttpAnswer, HttpRequest, HttpResponse, Timer } from "../../ports/index.ts";
 import {
   cleanPath,
   type NodeView,
@@ -70,7 +70,7 @@ export class LockModule {
   }
 
   /** Handles a request to the lock module. `key` is the decoded path after `/mod/v2/lock`. */
-  serve(request: HttpRequest, key: string): Promise<HttpResponse> | HttpResponse | undefined {
+  serve(request: HttpRequest, key: string): HttpAnswer | undefined {
     const values = anyFormValues(request);
     const field = (name: string): string => values.get(name) ?? "";
     switch (request.method) {

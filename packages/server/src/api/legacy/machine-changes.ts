@@ -1,10 +1,10 @@
 /** Handles the peer port requests with which machines joined and left a cluster in releases before 2.0. */
 import { EtcdError } from "@etcd-ts/proto";
+import { parseObject } from "../../lib/parse-json.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { machinesPath, recordMachine, recordMachineGone } from "../../state/v2/index.ts";
 import { plainError } from "../http/index.ts";
 import { type ClusterMember, propose, type V2Member } from "../v2/index.ts";
-import { parseFields } from "./cluster-config.ts";
 import type { LegacyParts } from "./legacy-dialect.ts";
 import { parameterError } from "./legacy-responses.ts";
 
@@ -105,7 +105,7 @@ function indexResponse(member: V2Member): HttpResponse {
 }
 
 function joinRequestIn(body: Uint8Array): JoinRequest | undefined {
-  const { name, raftURL: peerUrl, etcdURL: clientUrl, replaces } = parseFields(body) ?? {};
+  const { name, raftURL: peerUrl, etcdURL: clientUrl, replaces } = parseObject(body) ?? {};
   if (typeof name !== "string" || name === "" || name.includes("/") || typeof clientUrl !== "string") return undefined;
   if (typeof peerUrl !== "string" || !/^https?:\/\/[^/]+$/.test(peerUrl)) return undefined;
   return { name, peerUrl, clientUrl, replaces: typeof replaces === "string" ? replaces : undefined };

@@ -2,7 +2,7 @@
  * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. They are served in those two
  * dialects, and by every listener when modules are enabled.
  */
-import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { Clock, HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { escapeHtml, goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
 import { guessedType } from "./legacy-dialect.ts";
@@ -45,7 +45,7 @@ export function createModules({ member, clock, guard, generation, onLoginRequire
   ];
 }
 
-type ModuleHandler = (request: HttpRequest, key: string) => HttpResponse | Promise<HttpResponse> | undefined;
+type ModuleHandler = (request: HttpRequest, key: string) => HttpAnswer | undefined;
 
 /** Wraps a handler in the auth guard. Locks are keys, and need the same permissions. */
 function withGuard(serve: ModuleHandler, guard: V2AuthGuard): ModuleHandler {
@@ -90,9 +90,7 @@ function createDashboard(member: V2Member, generation: "0.2" | "0.3"): LegacyRou
  * Returns the handler of the leader election module. An election is a lock whose value is the leader's name. The
  * handler's `key` is the decoded path after `/mod/v2/leader`.
  */
-function createLeaderModule(
-  lock: LockModule,
-): (request: HttpRequest, key: string) => Promise<HttpResponse> | HttpResponse | undefined {
+function createLeaderModule(lock: LockModule): ModuleHandler {
   return (request, key) => {
     const values = anyFormValues(request);
     const name = values.get("name") ?? "";
@@ -116,7 +114,7 @@ function createLeaderModule(
  * Returns the status and body of the lock module's response. As in Go etcd, the headers are dropped, except for the
  * content type that Go would detect from the body.
  */
-async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
+async function passedOn(response: HttpAnswer): Promise<HttpResponse> {
   const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };
 }

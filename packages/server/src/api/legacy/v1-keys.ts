@@ -1,6 +1,6 @@
 /** Serves `/v1/keys` and `/v1/watch`, etcd's first API. It reads and writes the same tree as the v2 API. */
 import { Request } from "@etcd-ts/proto";
-import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, nanosOf, type V2Event } from "../../state/v2/index.ts";
 import { atMostSafe, closeOnAbort, httpWaitOf, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
@@ -20,10 +20,7 @@ import {
 import { watchRulesOf } from "./legacy-watch.ts";
 
 /** Serves `/v1/keys`; `key` is the rest of the path after that prefix, percent-decoded. */
-export function serveV1Keys(
-  request: HttpRequest,
-  parts: LegacyParts & { key: string },
-): HttpResponse | Promise<HttpResponse> | undefined {
+export function serveV1Keys(request: HttpRequest, parts: LegacyParts & { key: string }): HttpAnswer | undefined {
   const call = callOf(request, parts);
   const serve = handlerFor(call, handlers);
   return serve === undefined ? undefined : guarded(call, { key: parts.key, serve: () => serve(call) });
@@ -38,17 +35,14 @@ const handlers: Handlers<KeysCall> = new Map([
 
 function guarded(
   call: KeysCall,
-  { key, serve, ...effect }: { key: string; writes?: boolean; serve: () => HttpResponse | Promise<HttpResponse> },
-): HttpResponse | Promise<HttpResponse> {
+  { key, serve, ...effect }: { key: string; writes?: boolean; serve: () => HttpAnswer },
+): HttpAnswer {
   const access = { path: key, recursive: false, ...effect };
   return call.guard.protect(call.request, access, { serve, refuse: () => accessError(call) });
 }
 
 /** Serves `/v1/watch`: responds with the next change or, for a POST, with the first change from a given index on. */
-export function serveV1Watch(
-  request: HttpRequest,
-  parts: LegacyParts & { key: string },
-): HttpResponse | Promise<HttpResponse> {
+export function serveV1Watch(request: HttpRequest, parts: LegacyParts & { key: string }): HttpAnswer {
   const call = callOf(request, parts);
   // A watch is authorized as a read, even when it is sent as a POST.
   return guarded(call, { key: parts.key, writes: false, serve: () => watch(call) });
@@ -90,7 +84,7 @@ function found(event: V2Event, { member, traits }: KeysCall): HttpResponse {
   return textResponse(v1Event(event, { traits, index: traits.flatEvents ? undefined : member.index() }));
 }
 
-function set(call: KeysCall): HttpResponse | Promise<HttpResponse> {
+function set(call: KeysCall): HttpAnswer {
   const { values, path } = call;
   const val = values.get("value") ?? "";
   if (val === "") return parameterError(200, "Set", call);

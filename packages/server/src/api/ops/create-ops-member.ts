@@ -1,6 +1,7 @@
 /** Adapts a `Member` to `OpsMember`, the interface that the health and status endpoints use. */
 import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
+import { messageOf } from "../../lib/as-error.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Member } from "../../member/index.ts";
 import type { LogLevel } from "../../ports/index.ts";
@@ -53,7 +54,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         member.store.range(RangeRequest.create({ key }));
         return undefined;
       } catch (error) {
-        return error instanceof Error ? error.message : String(error);
+        return messageOf(error);
       }
     },
     clusterVersion: () => member.membership.clusterVersion,

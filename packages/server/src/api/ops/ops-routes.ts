@@ -1,6 +1,6 @@
 /** The operator endpoints, assembled for a client listener and for `--listen-metrics-urls`. */
 import type { HttpRoute, Logger, Metrics, Profiler } from "../../ports/index.ts";
-import { type RedirectForm, redirectOf } from "../http/index.ts";
+import { plainError, type RedirectForm, redirectOf } from "../http/index.ts";
 import { createHealth } from "./health.ts";
 import { createHealthChecks } from "./health-checks.ts";
 import type { OpsMember } from "./ops-member.ts";
@@ -45,8 +45,6 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
   ];
 }
 
-const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
-
 /**
  * Redirects `/v3` to `/v3/`. An unknown path below `/v3/` or `/v3beta/` gets the gateway's 404, whose body differs from
  * the server's.
@@ -54,8 +52,7 @@ const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Opti
 function createGatewayRoot(redirect: RedirectForm): HttpRoute {
   return ({ path, query, method }) => {
     if (path === "/v3") return redirect(query === "" ? "/v3/" : `/v3/?${query}`, method);
-    if (path.startsWith("/v3/") || path.startsWith("/v3beta/"))
-      return { status: 404, headers: text, body: "Not Found\n" };
+    if (path.startsWith("/v3/") || path.startsWith("/v3beta/")) return plainError(404, "Not Found");
     return undefined;
   };
 }

@@ -1,7 +1,7 @@
 /** Serves `/version`, `/metrics`, `/debug/vars`, and 3.4's `/config/local/log`. */
 import { decodeDocument } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, LogLevel, Metrics } from "../../ports/index.ts";
-import { refuseMethod } from "../http/index.ts";
+import { jsonResponse, refuseMethod } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
 /** The source of the `/metrics` response: its body and content type. */
@@ -23,7 +23,7 @@ export function createVersion(options: { member: OpsMember; serverVersion: strin
       etcdcluster: cluster ?? "not_decided",
       ...(compat === "3.4" ? {} : { storage: cluster ?? "unknown" }),
     };
-    return refuseMethod(request.method, ["GET"]) ?? json("application/json", JSON.stringify(versions));
+    return refuseMethod(request.method, ["GET"]) ?? jsonResponse(200, JSON.stringify(versions));
   };
 }
 
@@ -82,7 +82,8 @@ export function createDebugVars(member: OpsMember): HttpRoute {
     const lines = Object.entries(member.debugVars())
       .sort(([left], [right]) => (left < right ? -1 : 1))
       .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
-    return json("application/json; charset=utf-8", `{\n${lines.join(",\n")}\n}\n`);
+    const body = `{\n${lines.join(",\n")}\n}\n`;
+    return { status: 200, headers: { "Content-Type": "application/json; charset=utf-8" }, body };
   };
 }
 
@@ -142,9 +143,5 @@ function levelName(body: Uint8Array): string | undefined {
 }
 
 function badRequest(message: string): HttpResponse {
-  return { ...json("application/json", JSON.stringify({ message })), status: 400 };
-}
-
-function json(type: string, body: string): HttpResponse {
-  return { status: 200, headers: { "Content-Type": type }, body };
+  return jsonResponse(400, JSON.stringify({ message }));
 }

@@ -7,18 +7,19 @@
  * data, if that state has changed meanwhile.
  */
 
-import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
+import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
 import {
   type AccessRule,
   decodePath,
   failureResponse,
+  isGetOrHead,
   messageResponse,
   type RouteRule,
   routeRuleOf,
 } from "../http/index.ts";
 import type { AuthBarrier } from "./auth-barrier.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
-import { type Answer, type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
+import { type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
 
 /** The authentication state of v3. */
 export interface V3Login {
@@ -69,7 +70,7 @@ export class AccessGate {
   protect(handler: HttpHandler, { rules, redirects }: GatedRoutes): HttpHandler {
     return (request) => {
       const route = routeRuleOf(rules, decodePath(request.path) ?? request.path);
-      const isGet = request.method === "GET" || request.method === "HEAD";
+      const isGet = isGetOrHead(request);
       const rule = isGet ? route.read : route.write;
       if (rule === "public" || rule === "v3") return handler(request);
       const gated = { request, route, rule };
@@ -95,7 +96,7 @@ export class AccessGate {
     return rule === "v2" || v2.hasAnyAccess(request).then((has) => has || v3.isRoot(request));
   }
 
-  #ifAllowed(gated: Gated, handler: HttpHandler): Answer {
+  #ifAllowed(gated: Gated, handler: HttpHandler): HttpAnswer {
     return whenAllowed(this.#allows(gated), this.#outcomes(gated, handler));
   }
 
@@ -115,7 +116,7 @@ export class AccessGate {
     return messageResponse(500, "Internal Server Error", headers);
   }
 
-  #read(gated: Gated, handler: HttpHandler): Answer {
+  #read(gated: Gated, handler: HttpHandler): HttpAnswer {
     let checkedIn: number | undefined;
     const allows = () => {
       if (checkedIn === this.#state) return true;

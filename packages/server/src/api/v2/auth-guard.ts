@@ -3,11 +3,11 @@
  * rules. A client without credentials is a guest; one with an invalid `Authorization` header has no access.
  */
 
-import type { HttpRequest, Passwords } from "../../ports/index.ts";
-import { certificateNameOf, parseBasicCredentials } from "../http/index.ts";
+import type { HttpAnswer, HttpRequest, Passwords } from "../../ports/index.ts";
+import { certificateNameOf, isGetOrHead, parseBasicCredentials } from "../http/index.ts";
 import { allowsNothing, guestRole, rootRole, type V2Role, type V2User } from "./auth-records.ts";
 import type { V2AuthStore } from "./auth-store.ts";
-import { type Answer, type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
+import { type Outcomes, whenAllowed, whileAllowed } from "./authorized-answer.ts";
 
 /** The keys that a request reads or writes. */
 export interface KeyAccess {
@@ -50,8 +50,8 @@ export class V2AuthGuard {
    * Serves a request if it may access a key, and a watch only for as long as it may. The check is synchronous while
    * authentication is disabled.
    */
-  protect(request: HttpRequest, access: KeyAccess, outcomes: Outcomes): Answer {
-    const writes = access.writes ?? (request.method !== "GET" && request.method !== "HEAD");
+  protect(request: HttpRequest, access: KeyAccess, outcomes: Outcomes): HttpAnswer {
+    const writes = access.writes ?? !isGetOrHead(request);
     const mayAccess = () => this.allows(request, { ...access, writes });
     return writes ? whenAllowed(mayAccess(), outcomes) : whileAllowed(mayAccess, outcomes);
   }

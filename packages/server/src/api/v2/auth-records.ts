@@ -3,6 +3,7 @@
  * is `null` and differs from an empty one.
  */
 import { quote } from "../../lib/go-json.ts";
+import { isObject } from "../../lib/parse-json.ts";
 
 /** A list of strings, or null. */
 export type Texts = readonly string[] | null;
@@ -112,8 +113,8 @@ function parse<T>(text: string, read: (fields: Fields) => T): T | undefined {
 
 function objectOf(value: unknown): Fields {
   if (value === undefined || value === null) return {};
-  if (typeof value !== "object" || Array.isArray(value)) throw new FieldTypeError();
-  return { ...value };
+  if (!isObject(value)) throw new FieldTypeError();
+  return value;
 }
 
 function textOf(fields: Fields, name: string): string {

@@ -1,6 +1,6 @@
 /** `/v2/auth`: users, roles, and enabling authentication. Once it is enabled, nearly everything here requires root. */
 import { decodeDocument } from "@etcd-ts/proto";
-import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { failureResponse, jsonResponse, messageResponse, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
@@ -32,9 +32,7 @@ interface Call extends V2AuthParts {
  * Returns the handler of the v2 auth API. Its `rest` parameter is the decoded path after `/v2/auth`. The handler
  * returns undefined for an unknown path.
  */
-export function createAuth(
-  parts: V2AuthParts,
-): (request: HttpRequest, rest: string) => Promise<HttpResponse> | HttpResponse | undefined {
+export function createAuth(parts: V2AuthParts): (request: HttpRequest, rest: string) => HttpAnswer | undefined {
   return (request, rest) => {
     const call = { ...parts, request, headers: { "X-Etcd-Cluster-Id": parts.member.clusterId.toString(16) } };
     if (rest === "/enable") return serveSwitch(call);
@@ -56,7 +54,7 @@ export function createAuth(
 /** Checks the HTTP method and that the caller has the v2 role `root`, and then serves the request. */
 async function asRoot(
   call: Call,
-  { methods, serve }: { methods: readonly string[]; serve: () => Promise<HttpResponse> | HttpResponse },
+  { methods, serve }: { methods: readonly string[]; serve: () => HttpAnswer },
 ): Promise<HttpResponse> {
   const refusal = refuseMethod(call.request.method, methods);
   if (refusal !== undefined) return refusal;

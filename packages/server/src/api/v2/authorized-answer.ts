@@ -1,19 +1,17 @@
 /** Serves an HTTP request only if its client is authorized, and a slow read only for as long as that lasts. */
-import type { HttpResponse } from "../../ports/index.ts";
-
-/** A response, which is synchronous where possible. */
-export type Answer = HttpResponse | Promise<HttpResponse>;
+import type { HttpAnswer, HttpResponse } from "../../ports/index.ts";
+import { isStream } from "../http/index.ts";
 
 /** The two outcomes of an authorization check. */
 export interface Outcomes {
-  serve(): Answer;
+  serve(): HttpAnswer;
   refuse(): HttpResponse;
 }
 
 type Verdict = boolean | Promise<boolean>;
 
 /** Calls `serve` if `allowed` is or resolves to true, and otherwise `refuse`. A boolean is handled synchronously. */
-export function whenAllowed(allowed: Verdict, { serve, refuse }: Outcomes): Answer {
+export function whenAllowed(allowed: Verdict, { serve, refuse }: Outcomes): HttpAnswer {
   if (typeof allowed !== "boolean") return allowed.then((is) => (is ? serve() : refuse()));
   return allowed ? serve() : refuse();
 }
@@ -22,8 +20,8 @@ export function whenAllowed(allowed: Verdict, { serve, refuse }: Outcomes): Answ
  * Like `whenAllowed`, for a read. It calls `allows` again before a delayed response, and before each piece of a
  * streamed body. The body ends before the first piece that is not allowed.
  */
-export function whileAllowed(allows: () => Verdict, { serve, refuse }: Outcomes): Answer {
-  const checkDelayed = (response: HttpResponse): Answer =>
+export function whileAllowed(allows: () => Verdict, { serve, refuse }: Outcomes): HttpAnswer {
+  const checkDelayed = (response: HttpResponse): HttpAnswer =>
     isStream(response.body) ? checkPieces(response, allows) : whenAllowed(allows(), { serve: () => response, refuse });
 
   const serveChecked = () => {
@@ -49,8 +47,4 @@ function checkPieces(response: HttpResponse, allows: () => Verdict): HttpRespons
 
   const body = { [Symbol.asyncIterator]: () => ({ next: () => pieces.next().then(check), return: end }) };
   return { ...response, body };
-}
-
-function isStream(body: HttpResponse["body"]): body is AsyncIterable<Uint8Array> {
-  return typeof body !== "string" && !(body instanceof Uint8Array);
 }

@@ -10,6 +10,8 @@ import {
   certificateNameOf,
   decodePath,
   failureBody,
+  isGetOrHead,
+  isStream,
   jsonResponse,
   messageResponse,
   parseForm,
@@ -52,14 +54,12 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
       // verified it.
       if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
-      const responseBytes =
-        typeof body === "string" || body instanceof Uint8Array ? body.length : (response.estimatedBytes ?? 0);
+      const responseBytes = isStream(body) ? (response.estimatedBytes ?? 0) : body.length;
       const { code, message } = refusal ?? { code: grpcCodes.ok, message: "" };
       const recorded = admission.finish(request, { code, message, responseBytes, http: response });
       if (kind === "watch") return countedAsWatch(response, { request, http, ...parts });
       // Never replace a streamed response with an error, because the stream would not be closed.
-      const isWhole = typeof body === "string" || body instanceof Uint8Array;
-      if (recorded === undefined || !isWhole || response.status >= 300) return response;
+      if (recorded === undefined || isStream(body) || response.status >= 300) return response;
       return recorded.then((failure) => (failure === undefined ? response : refusalResponse(failure, route)));
     };
     const serve = (refusal: Refusal | undefined) => {
@@ -86,7 +86,7 @@ function countedAsWatch(
   { request, http, watches }: Pick<HttpAdmissionParts, "watches"> & { request: ClientRequest; http: HttpRequest },
 ): HttpResponse {
   const { body } = response;
-  if (typeof body === "string" || body instanceof Uint8Array || http.signal.aborted) return response;
+  if (!isStream(body) || http.signal.aborted) return response;
   const { client } = request;
   const release = () => {
     http.signal.removeEventListener("abort", release);
@@ -107,7 +107,7 @@ function countedAsWatch(
 }
 
 function kindOf(http: HttpRequest, route: RouteRule): RequestKind {
-  const isGet = http.method === "GET" || http.method === "HEAD";
+  const isGet = isGetOrHead(http);
   if (route.path === "/v1/watch") return "watch";
   if (route.path === "/v2/migration/snapshot") return "read";
   if (keyRoutes.has(route.path)) return isGet ? kindOfGet(http) : "write";

@@ -2,7 +2,7 @@ export { AccessGate, type GatedRoutes } from "./access-gate.ts";
 export { AuthBarrier } from "./auth-barrier.ts";
 export { V2AuthGuard } from "./auth-guard.ts";
 export { V2AuthStore } from "./auth-store.ts";
-export { type Answer, whenAllowed } from "./authorized-answer.ts";
+export { whenAllowed } from "./authorized-answer.ts";
 export { withBusyResponse } from "./busy-response.ts";
 export { withoutConditionSlips } from "./condition-slips.ts";
 export { createV2Member } from "./create-v2-member.ts";

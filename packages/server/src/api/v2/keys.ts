@@ -4,7 +4,7 @@
  */
 import { etcdError, type Request } from "@etcd-ts/proto";
 import type { Overload } from "../../features/limits/index.ts";
-import type { ClientSignal, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { ClientSignal, HttpAnswer, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   formatEvent,
   isCreated,
@@ -19,7 +19,15 @@ import {
   v2Methods,
   type WatchRules,
 } from "../../state/v2/index.ts";
-import { encodesOnce, eventStream, failureResponse, httpWaitOf, parseForm, refuseMethod } from "../http/index.ts";
+import {
+  encodesOnce,
+  eventStream,
+  failureResponse,
+  httpWaitOf,
+  isGetOrHead,
+  parseForm,
+  refuseMethod,
+} from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";
 import { asFailure } from "./propose.ts";
@@ -53,9 +61,7 @@ export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey:
  * Returns the handler of the v2 keys API. Its `path` parameter is the decoded path after `/v2/keys`. A request that
  * needs no proposal is served synchronously, unless it is a large listing or v2 authentication is enabled.
  */
-export function createKeys(
-  parts: KeysParts,
-): (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> {
+export function createKeys(parts: KeysParts): (request: HttpRequest, path: string) => HttpAnswer {
   const { member, dialect, guard, meter } = parts;
   const encode = encodesOnce((event) => `${formatEvent(inDialect(event, dialect), clientForm)}\n`);
   return (request, path) => {
@@ -79,14 +85,14 @@ interface KeysCall extends KeysParts {
   readonly parsed: KeysRequest;
 }
 
-function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpResponse> {
+function serve(http: HttpRequest, call: KeysCall): HttpAnswer {
   const { member, parsed } = call;
   const { request } = parsed;
   // A quorum read does not wait for an event, regardless of its other options.
   if (request.wait && !request.quorum) return watch(request, { ...call, signal: http.signal });
 
   const asked = { call, http, ended: call.meter?.begin(request) };
-  const isRead = request.method === "GET" || request.method === "HEAD";
+  const isRead = isGetOrHead(request);
   if (isRead && !(request.quorum && request.method === "GET")) {
     const { path, recursive, sorted } = request;
     const { listings } = member;

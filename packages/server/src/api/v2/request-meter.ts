@@ -3,6 +3,7 @@
  * authorized, and watches are excluded.
  */
 import type { Request } from "@etcd-ts/proto";
+import { doubling } from "../../lib/doubling.ts";
 import type { Clock, Counter, Histogram, Metrics } from "../../ports/index.ts";
 
 /** The registry of metrics, and a clock to time requests. */
@@ -23,7 +24,7 @@ interface MethodSeries {
 export type EndRequest = (status: number) => void;
 
 const bucketCount = 13;
-const buckets = Array.from({ length: bucketCount }, (_, i) => 0.0005 * 2 ** i);
+const buckets = doubling(0.0005, bucketCount);
 const helps = {
   received: "Counter of requests received into the system (successfully parsed and authd).",
   failed: "Counter of handle failures of requests (non-watches), by method (GET/PUT etc.) and code (400, 500 etc.).",

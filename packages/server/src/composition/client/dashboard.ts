@@ -1,6 +1,7 @@
 /**
  * Assembles the dashboard: metric and event recording, routes for browsers, and routes for other members' dashboards.
  */
+import { encodeText } from "@etcd-ts/proto";
 import type { HandledCall } from "@etcd-ts/wire";
 import { installedPage, processLoad } from "../../adapters/index.ts";
 import {
@@ -118,9 +119,7 @@ export class Dashboard {
     if (relay === undefined) return { addressesOf: ({ peerUrls }) => peerUrls, ask: peers.ask.bind(peers) };
     relay.serve((request) => {
       const response = this.servePeer(request);
-      return typeof response?.body === "string"
-        ? { ...response, body: new TextEncoder().encode(response.body) }
-        : undefined;
+      return typeof response?.body === "string" ? { ...response, body: encodeText(response.body) } : undefined;
     });
     return { addressesOf: ({ id }) => [String(id)], ask: (id, request) => relay.request(BigInt(id), request) };
   }

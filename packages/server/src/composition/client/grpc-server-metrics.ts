@@ -6,7 +6,7 @@
  * Bound: the version comes from the client, so only well-formed versions become labels, and at most `versionsMax` of
  * them.
  */
-import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import { allMethods, grpcCodes, services } from "@etcd-ts/proto";
 import type { HandledCall, Metadata, WireObserver } from "@etcd-ts/wire";
 import { createGrpcMethodMetrics, type GrpcMethodMetrics, type GrpcType } from "../../api/ops/index.ts";
 import { declareResponseTimes, type RequestTimes } from "../../member/index.ts";
@@ -20,11 +20,7 @@ const grpcTypes = {
 } as const satisfies Record<string, GrpcType>;
 
 /** The streaming kind of every method, keyed by path. */
-const kinds: ReadonlyMap<string, keyof typeof grpcTypes> = new Map(
-  Object.values(services)
-    .flatMap((methods) => Object.values<MethodInfo<unknown, unknown>>(methods))
-    .map(({ path, kind }) => [path, kind]),
-);
+const kinds: ReadonlyMap<string, keyof typeof grpcTypes> = new Map(allMethods.map(({ path, kind }) => [path, kind]));
 
 const versionHeader = "client-api-version";
 const versionPattern = /^\d{1,4}(\.\d{1,4}){0,3}$/;

@@ -2,6 +2,7 @@
  * The peer-facing side of a server: the peer listeners, which open before anything is written to disk, and the peer
  * transport, which starts once this member's identity is known.
  */
+import { encodeText } from "@etcd-ts/proto";
 import {
   HttpPeerConnector,
   NodeDns,
@@ -11,6 +12,7 @@ import {
   type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
+import { textLine } from "../../lib/text-line.ts";
 import { addressMismatch, type PeerStats, PeerTransport } from "../../peer/index.ts";
 import type {
   Clock,
@@ -44,7 +46,6 @@ export interface PeerServerParts {
 const peerRequestTimeoutMs = 5_000;
 /** The fixed part of the timeout for connecting to a peer. As in etcd, the election timeout is added to it. */
 const connectBaseMs = 1_000;
-const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
 /** Handles the HTTP routes of the peer port. Returns undefined for peer protocol traffic. */
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
@@ -168,10 +169,10 @@ export class PeerServer {
       onRequest: async (request, body) => {
         const { method, path, headers } = request;
         if (headers["origin"] !== undefined && membershipPaths.test(path))
-          return textResponse(403, "requests from browsers are not accepted");
+          return textLine(403, "requests from browsers are not accepted");
         const { tlsStatus, config } = this.#parts;
         if (method === "GET" && path === tlsReportPath && tlsStatus !== undefined)
-          return textResponse(200, JSON.stringify({ clusterName: config.initialClusterToken, ...tlsStatus.report() }));
+          return textLine(200, JSON.stringify({ clusterName: config.initialClusterToken, ...tlsStatus.report() }));
         const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
         // The signal is never aborted: these routes never block for long, so they need not learn that the client has
@@ -180,7 +181,7 @@ export class PeerServer {
         const response = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
         if (response === undefined) return endpoint.onRequest(request, body);
         const page = await response;
-        const bytes = typeof page.body === "string" ? new TextEncoder().encode(page.body) : page.body;
+        const bytes = typeof page.body === "string" ? encodeText(page.body) : page.body;
         if (!(bytes instanceof Uint8Array)) throw new Error("streaming responses are not supported on the peer port");
         return { status: page.status, headers: page.headers, body: bytes };
       },
@@ -194,12 +195,8 @@ export class PeerServer {
   }
 }
 
-function textResponse(status: number, text: string): LinkResponse {
-  return { status, headers: plainText, body: new TextEncoder().encode(`${text}\n`) };
-}
-
 function refusing(status: number, text: string): PeerEndpoint {
-  const refusal = textResponse(status, text);
+  const refusal = textLine(status, text);
   const refuse = async (): Promise<LinkResponse> => refusal;
   return { onStream: () => ({ refusal }), onUpload: refuse, onRequest: refuse };
 }

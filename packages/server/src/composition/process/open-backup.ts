@@ -1,4 +1,5 @@
 /** Opens the destination of a server's continuous backup. */
+import { encodeText } from "@etcd-ts/proto";
 import { absolutePath, hostPathOf, openArchive, openSha256 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { BackupOptions } from "../../features/backup/index.ts";
@@ -25,6 +26,6 @@ export async function openBackup(
 function digestOf(restoreArgs: readonly string[]): string {
   const chosen = restoreArgs.filter((word) => !word.startsWith("--backup-key-file="));
   const digest = openSha256();
-  digest.update(new TextEncoder().encode(JSON.stringify(chosen)));
+  digest.update(encodeText(JSON.stringify(chosen)));
   return Array.from(digest.finish().subarray(0, 16), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -1,4 +1,5 @@
 /** Prepares the root user of a new cluster from the configuration. */
+import { encodeText } from "@etcd-ts/proto";
 import { passwordBytesMax, readPasswordFile } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { InitialRoot } from "../../features/initial-auth/index.ts";
@@ -29,7 +30,7 @@ export async function openInitialRoot(
 }
 
 function checked(password: string): string {
-  if (password !== "" && new TextEncoder().encode(password).length <= passwordBytesMax) return password;
+  if (password !== "" && encodeText(password).length <= passwordBytesMax) return password;
   throw new Error(
     `the password in ETCD_ROOT_PASSWORD or the chart's rootPasswordSecret must have 1 to ${passwordBytesMax} bytes`,
   );

@@ -357,5 +357,5 @@ async function startMemberBehind(
 
 /** Returns the peer URLs of all other members. */
 export function peerUrlsOfOthers({ membership, memberId }: FullMember): string[] {
-  return membership.members.filter(({ id }) => id !== memberId).flatMap(({ peerUrls }) => peerUrls);
+  return membership.others(memberId).flatMap(({ peerUrls }) => peerUrls);
 }

@@ -4,6 +4,7 @@
  *
  *   request { 1 resource spans { 1 resource { 1 attributes }, 2 scope spans { 1 scope { 1 name }, 2 spans } } }
  */
+import { encodeText } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 
 /** The gRPC method that takes the encoded request. */
@@ -37,7 +38,6 @@ export interface Span {
   readonly error: string | undefined;
 }
 
-const encoder = new TextEncoder();
 const errorStatus = 2;
 
 /** Returns the request that exports these spans of one service. */
@@ -79,7 +79,7 @@ function field(id: number, parts: readonly Uint8Array[]): Uint8Array {
 }
 
 function text(id: number, value: string): Uint8Array {
-  return bytes(id, encoder.encode(value));
+  return bytes(id, encodeText(value));
 }
 
 function bytes(id: number, value: Uint8Array): Uint8Array {

@@ -3,7 +3,7 @@
  * default.
  */
 
-import { DecodeError } from "@etcd-ts/proto";
+import { DecodeError, encodeText } from "@etcd-ts/proto";
 import { fieldsOf } from "../../lib/json-schema.ts";
 import type { AutopilotSettings } from "../../member/index.ts";
 import { replicatedSetting } from "../../state/apply/index.ts";
@@ -23,7 +23,7 @@ export const autopilotExtension = replicatedSetting<AutopilotSettings>({
   kind: autopilotKind,
   scope: "cluster",
   codec: {
-    encode: (settings) => new TextEncoder().encode(JSON.stringify(settings)),
+    encode: (settings) => encodeText(JSON.stringify(settings)),
     decode(bytes) {
       const settings = settingsOf(fieldsOf(bytes));
       if (settings === undefined) throw new DecodeError("invalid autopilot settings");

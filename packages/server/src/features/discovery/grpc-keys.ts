@@ -2,7 +2,7 @@
  * A gRPC client for the v3 key space of a cluster. It uses one connection at a time, and tries the next endpoint after
  * a failure. If a user is configured, every connection starts with a login, whose token is sent with each call.
  */
-import { decodeText, etcdserverpb, services } from "@etcd-ts/proto";
+import { decodeText, encodeText, etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
 import type { Clock } from "../../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
@@ -63,20 +63,20 @@ export class GrpcKeys implements V3Keys {
   }
 
   async get(key: string): Promise<string | undefined> {
-    const { kvs } = await this.#call(services.KV.Range, etcdserverpb.RangeRequest.create({ key: encode(key) }));
-    return kvs[0] && decode(kvs[0].value).trim();
+    const { kvs } = await this.#call(services.KV.Range, etcdserverpb.RangeRequest.create({ key: encodeText(key) }));
+    return kvs[0] && decodeText(kvs[0].value).trim();
   }
 
   async list(prefix: string): Promise<{ entries: readonly V3Entry[]; revision: number }> {
     const { kvs, header } = await this.#call(services.KV.Range, etcdserverpb.RangeRequest.create(keysWith(prefix)));
     const entries = kvs.map(({ key, value, createRevision }) => {
-      return { key: decode(key).trim(), value: decode(value).trim(), createRevision };
+      return { key: decodeText(key).trim(), value: decodeText(value).trim(), createRevision };
     });
     return { entries, revision: header?.revision ?? 0 };
   }
 
   async put(key: string, value: string): Promise<void> {
-    const request = etcdserverpb.PutRequest.create({ key: encode(key), value: encode(value) });
+    const request = etcdserverpb.PutRequest.create({ key: encodeText(key), value: encodeText(value) });
     await this.#call(services.KV.Put, request);
   }
 
@@ -158,17 +158,9 @@ export class GrpcKeys implements V3Keys {
 
 /** Returns the range of keys with a prefix. The range end is the prefix with its last byte incremented. */
 function keysWith(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
-  const rangeEnd = encode(prefix);
+  const rangeEnd = encodeText(prefix);
   rangeEnd[rangeEnd.length - 1]!++;
-  return { key: encode(prefix), rangeEnd };
-}
-
-function encode(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
-}
-
-function decode(bytes: Uint8Array): string {
-  return decodeText(bytes);
+  return { key: encodeText(prefix), rangeEnd };
 }
 
 /** Decodes a response, or returns the error, because throwing from a callback would crash the process. */

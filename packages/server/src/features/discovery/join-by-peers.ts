@@ -3,6 +3,7 @@
  * running one, and reads the membership from it. The request is idempotent, so an interrupted join is repeated.
  * Permanent errors are reported without a retry.
  */
+import { parseObject } from "../../lib/parse-json.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger, PeerClient } from "../../ports/index.ts";
 import { decodeMembers, formatId, type ReadonlyMember } from "../../state/membership/index.ts";
@@ -96,7 +97,7 @@ async function joinThrough(
   const response = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (response.status === 200) return { reason: takenIn };
 
-  if (codeOf(response) === noMorePeers) {
+  if (parseObject(response.text)?.["errorCode"] === noMorePeers) {
     const peerUrls = members.flatMap((member) => member.peerUrls.slice(0, 1));
     throw new ClusterFullError(`the cluster is full with ${members.length} machines`, peerUrls);
   }
@@ -132,12 +133,4 @@ async function membersAt(
 function reasonOf(peer: string, { status, text }: PeerReply): string {
   if (status === 404) return `${peer} is not an etcd peer URL, or that machine is in standby mode`;
   return status === 0 ? `${peer}: ${text}` : `${peer} responded with ${status} ${text.trim()}`;
-}
-
-function codeOf({ text }: PeerReply): number | undefined {
-  try {
-    return (JSON.parse(text) as { errorCode?: number } | null)?.errorCode;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,5 @@
 /** Requests text from a machine's peer address, as releases before 2.0 did: a follower may redirect to the leader. */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import type { PeerClient } from "../../ports/index.ts";
 
 /** One HTTP request to another member. */
@@ -21,7 +21,7 @@ const redirectsMax = 10;
 export async function requestPeer(client: PeerClient, url: string, request: PeerQuery): Promise<PeerReply> {
   let at = url;
   let path = request.path;
-  const body = new TextEncoder().encode(request.body ?? "");
+  const body = encodeText(request.body ?? "");
   try {
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
       const response = await client.ask(at, { method: request.method, path, body });

@@ -2,6 +2,7 @@
  * The standby mode of 0.4, for a machine whose cluster is full: it takes no part in Raft, polls the membership and the
  * leader, and detects a vacancy. It reports its state to a callback, which persists it.
  */
+import { parseJson } from "../../lib/parse-json.ts";
 import type { Clock, Logger, PeerClient, Timer } from "../../ports/index.ts";
 import { requestPeer } from "./request-peer.ts";
 
@@ -106,7 +107,7 @@ export class StandBy {
 
   async #json(url: string, path: string): Promise<unknown> {
     const { status, text } = await requestPeer(this.#parts.client, url, { method: "GET", path });
-    return status === 200 ? parse(text) : undefined;
+    return status === 200 ? parseJson(text) : undefined;
   }
 }
 
@@ -121,12 +122,4 @@ function isMachine(value: unknown): value is ListedMachine {
   const fields = ["name", "state", "clientURL", "peerURL"] as const;
   const machine = value as Partial<Record<(typeof fields)[number], unknown>> | null;
   return typeof machine === "object" && fields.every((field) => typeof machine?.[field] === "string");
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

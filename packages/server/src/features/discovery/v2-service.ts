@@ -2,6 +2,7 @@
  * Client of a v2 discovery service. Below the URL of `--discovery` are `_config/size` and one key per initial member,
  * named after its ID. Responses are etcd's v2 JSON; failures of the service are reported with etcd's error texts.
  */
+import { parseObject } from "../../lib/parse-json.ts";
 import type { WebClient, WebRequest, WebResponse } from "../../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
 
@@ -100,20 +101,11 @@ function unavailable(error: Error): never {
 function read({ status, headers, body }: WebResponse): V2Reply {
   if (status >= 500) throw new ServiceUnavailableError(`etcd member returns server error [${status}]`);
   const fields = parseObject(body);
+  if (fields === undefined) throw new Error("discovery: bad discovery endpoint");
   const { node, errorCode } = fields;
   if (typeof errorCode === "number") {
     return { errorCode, reason: `${errorCode}: ${fields["message"]} (${fields["cause"]}) [${fields["index"]}]` };
   }
   if (typeof node !== "object" || node === null) throw new Error("discovery: bad discovery endpoint");
   return { node, index: Number(headers["x-etcd-index"] ?? 0) };
-}
-
-function parseObject(text: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
-  } catch {
-    // Invalid JSON is reported by the error below.
-  }
-  throw new Error("discovery: bad discovery endpoint");
 }

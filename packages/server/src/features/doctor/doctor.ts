@@ -4,6 +4,7 @@
  * peer's request does not.
  */
 import { AlarmType, doctorpb, EtcdError } from "@etcd-ts/proto";
+import { byName } from "../../lib/by-name.ts";
 import { waitMs, within } from "../../lib/wait.ts";
 import { checkAuthor, commitNoOp, type Member, memberPaths } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
@@ -66,7 +67,7 @@ export class Doctor {
     // Commit the probe entry first, so that each report shows whether its member has stored that entry.
     const commit = await this.#probeCommit();
 
-    const sorted = membership.members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+    const sorted = membership.members.toSorted(byName);
     const members = await Promise.all(sorted.map((one) => this.#examineMember(one)));
     return { startedMs, finishedMs: Math.ceil(ports.clock.wallMs()), members, commit };
   }

@@ -145,7 +145,7 @@ export class InitialAuth {
    */
   async #surveyPeers(): Promise<void> {
     const member = this.#member;
-    const peers = member.membership.members.filter(({ id }) => id !== member.memberId);
+    const peers = member.membership.others(member.memberId);
     const requests = peers.map(async ({ id }) => {
       const { state, value } = await member.reportOf(id, section);
       if (state !== "failed") this.#responses.set(id, value?.setsUpRoot === true);

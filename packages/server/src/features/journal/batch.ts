@@ -6,6 +6,7 @@
  *
  * The ID makes the hash of every batch unique, even if it repeats the entries of another.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import type { OpenDigest } from "../../ports/index.ts";
 
@@ -90,5 +91,5 @@ export function sha256(openDigest: OpenDigest, ...parts: readonly Uint8Array[]):
 
 /** Returns the chain hash that a new journal starts with. */
 export function initialHash(openDigest: OpenDigest, clusterId: bigint): Uint8Array {
-  return sha256(openDigest, new TextEncoder().encode(`etcd journal ${clusterId.toString(16)}`));
+  return sha256(openDigest, encodeText(`etcd journal ${clusterId.toString(16)}`));
 }

@@ -1,5 +1,6 @@
 /** Declares the `etcd_journal_*` metrics of a journal server. */
 
+import { doubling } from "../../lib/doubling.ts";
 import type { Metrics } from "../../ports/index.ts";
 import { declareWalMetrics } from "../../storage/wal/index.ts";
 import type { JournalHead } from "./database.ts";
@@ -16,7 +17,7 @@ export function declareJournalMetrics(metrics: Metrics) {
     appendSeconds: metrics.histogram({
       name: "etcd_journal_append_duration_seconds",
       help: "The latency of appending a batch to the journal, including retries.",
-      buckets: Array.from({ length: 16 }, (_, i) => 0.00025 * 2 ** i),
+      buckets: doubling(0.00025, 16),
     }),
     appendedBytes: counter("appended_bytes_total", "The size of the batches that this server has appended."),
     reads: counter("reads_total", "The number of times that this server has read the head of the journal."),

@@ -1,5 +1,6 @@
 /** Creates and wires the components of a member whose log is a journal in a database. */
 
+import { encodeText } from "@etcd-ts/proto";
 import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { waitMs, within } from "../../lib/wait.ts";
@@ -271,7 +272,7 @@ function createTokenDigests(openDigest: OpenDigest): TokenDigests {
     of(secret) {
       let digest = cache.get(secret);
       if (digest !== undefined) return digest;
-      digest = digestPrefix + btoa(String.fromCharCode(...sha256(openDigest, new TextEncoder().encode(secret))));
+      digest = digestPrefix + btoa(String.fromCharCode(...sha256(openDigest, encodeText(secret))));
       if (cache.size >= cachedDigestsMax) cache.clear();
       cache.set(secret, digest);
       return digest;

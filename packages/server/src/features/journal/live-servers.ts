@@ -10,7 +10,7 @@
  * current.
  */
 
-import { decodeDocument } from "@etcd-ts/proto";
+import { decodeDocument, encodeText } from "@etcd-ts/proto";
 import type { MemberCore } from "../../member/index.ts";
 import type { Timer } from "../../ports/index.ts";
 import { kindsOf } from "../../state/apply/index.ts";
@@ -140,14 +140,14 @@ export class LiveServers {
       return false;
     }
 
-    this.#parts.announce(new TextEncoder().encode(JSON.stringify(this.#self())));
+    this.#parts.announce(encodeText(JSON.stringify(this.#self())));
     return true;
   }
 
   /** Reports a step of the database's clock to the servers that have started too late to notice it. */
   announceClockStep(): void {
     if (this.#isStopped) return;
-    this.#parts.announce(new TextEncoder().encode(JSON.stringify({ ...this.#self(), hasClockStepped: true })));
+    this.#parts.announce(encodeText(JSON.stringify({ ...this.#self(), hasClockStepped: true })));
   }
 
   /** Stops the heartbeats. This server's database row then expires. */

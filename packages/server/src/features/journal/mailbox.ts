@@ -7,7 +7,7 @@
  *
  * Bounds: at most `pendingMax` requests wait, each for at most `timeoutMs`.
  */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import type { Clock, PeerRequest, PeerResponse, Random, Timer } from "../../ports/index.ts";
 
 const pendingMax = 100_000;
@@ -102,7 +102,7 @@ export class Mailbox {
 
     const [method, path = ""] = decodeText(data.subarray(headerBytes, bodyAt)).split(" ");
     void onRequest({ method: method as PeerRequest["method"], path, body })
-      .catch((error: Error) => ({ status: 500, body: new TextEncoder().encode(error.message) }))
+      .catch((error: Error) => ({ status: 500, body: encodeText(error.message) }))
       .then((response) => this.#send({ to: from, id, line: "", status: response.status, body: response.body }));
   }
 
@@ -114,7 +114,7 @@ export class Mailbox {
   }
 
   #send({ to, id, status, line, body }: Letter): boolean {
-    const name = new TextEncoder().encode(line);
+    const name = encodeText(line);
     const data = new Uint8Array(headerBytes + name.length + body.length);
     const view = new DataView(data.buffer);
     view.setBigUint64(0, to);

@@ -4,15 +4,15 @@
  * that follow.
  */
 
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { equalBytes, joined } from "../../lib/bytes.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
 import type { JournalOrigin, JournalPosition } from "./database.ts";
 
-const key = new TextEncoder().encode("journalPosition");
-const originKey = new TextEncoder().encode("journalOrigin");
-const anchorsKey = new TextEncoder().encode("journalAnchors");
+const key = encodeText("journalPosition");
+const originKey = encodeText("journalOrigin");
+const anchorsKey = encodeText("journalAnchors");
 const positionBytes = 40;
 
 /** Encodes a journal position as a backend key-value pair, in new buffers. */
@@ -43,7 +43,7 @@ function decodePosition(value: Uint8Array): JournalPosition {
 
 /** Stages a write of the database instance that the batches being applied came from, unless it is stored already. */
 export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: JournalOrigin | undefined): void {
-  const value = new TextEncoder().encode(origin === undefined ? "" : JSON.stringify(origin));
+  const value = encodeText(origin === undefined ? "" : JSON.stringify(origin));
   const stored = backend.get(buckets.meta, originKey);
   if (stored === undefined || !equalBytes(stored, value)) backend.put(buckets.meta, originKey.slice(), value);
 }

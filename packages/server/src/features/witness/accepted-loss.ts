@@ -3,6 +3,7 @@
  * decision, and two recovered clusters could keep replacing each other's fence. The object `replaced-NONCE` names that
  * fence, and is written first.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { FenceOwner } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
@@ -37,5 +38,5 @@ function nameOf({ witnessId }: WitnessPlace, nonce: number): string {
 }
 
 function markOf(payload: Uint8Array): Uint8Array {
-  return new TextEncoder().encode(`${fenceText(payload)}\n`);
+  return encodeText(`${fenceText(payload)}\n`);
 }

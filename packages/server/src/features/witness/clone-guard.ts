@@ -5,7 +5,7 @@
  * outdated copy of the store. Of two copies, at most one can keep renewing the token.
  */
 
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import { pathsInMember } from "../../member/index.ts";
 import { type Clock, type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -86,7 +86,7 @@ export class CloneGuard {
         await replaceTextFile(this.#disk, { path: this.#path, text });
         this.#tokens = { held: token, next };
       }
-      const isStored = await store.swap(this.#name, { expected: version, bytes: new TextEncoder().encode(next) });
+      const isStored = await store.swap(this.#name, { expected: version, bytes: encodeText(next) });
       if (isStored && next === drawn) return;
     }
     throw new WitnessError("contended", `${store.url} rejected every write of ${this.#name}`);

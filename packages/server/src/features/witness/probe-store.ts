@@ -6,6 +6,7 @@
  * A store may allow only one write per second to an object, so each race has an object of its own, and the races run
  * together.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { VersionedObject } from "../../ports/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
@@ -72,7 +73,7 @@ async function race(target: Target, expected: string | undefined): Promise<Versi
 }
 
 async function write({ place, name }: Target, expected: string | undefined) {
-  const bytes = new TextEncoder().encode(`${place.random.uint64()}\n`);
+  const bytes = encodeText(`${place.random.uint64()}\n`);
   return { bytes, isAccepted: await place.store.swap(name, { expected, bytes }) };
 }
 

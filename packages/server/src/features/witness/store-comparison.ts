@@ -8,6 +8,7 @@
  *
  *   <witness ID> <member ID>...
  */
+import { encodeText } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
@@ -92,7 +93,7 @@ export class StoreComparison {
     const [token] = await Promise.all([place.store.read(name), new WitnessRecord(place).read()]);
 
     const checksum = token === undefined ? "missing" : updateCrc32c(0, token.bytes, 0, token.bytes.length);
-    return new TextEncoder().encode(String(checksum));
+    return encodeText(String(checksum));
   }
 
   async #askVoters(): Promise<void> {

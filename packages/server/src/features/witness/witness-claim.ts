@@ -9,6 +9,7 @@
  *
  * Invariants: at most one cluster has the claim to a fenced witness. A claim applies only to the record that was read.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
 import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../state/membership/index.ts";
 import { isLossUnused, useLoss } from "./accepted-loss.ts";
@@ -102,6 +103,6 @@ export async function writeClaim(place: WitnessPlace, witness: OldWitness, { kin
 export async function showSignOfLife(place: WitnessPlace): Promise<void> {
   const name = objectName(place, "token");
   const stored = await place.store.read(name);
-  const bytes = new TextEncoder().encode(formatId(place.random.uint64()));
+  const bytes = encodeText(formatId(place.random.uint64()));
   await place.store.swap(name, { expected: stored?.version, bytes });
 }

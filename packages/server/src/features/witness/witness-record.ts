@@ -6,12 +6,13 @@
  * The random write ID makes every content unique, and lets a writer recognize a write whose response was lost. Only
  * `create` writes a record that it has not read, so one that is missing, damaged or foreign never leads to a vote.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { equalBytes } from "../../lib/bytes.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 
-const magic = new TextEncoder().encode("etcdwit\x01");
+const magic = encodeText("etcdwit\x01");
 const clusterAt = 8;
 const witnessAt = 16;
 const writeAt = 24;

@@ -57,7 +57,7 @@ export class ChangeProposals {
    */
   completeOwnRemoval(): void {
     const { requests, state, local } = this.#core;
-    const response = state.membership.members.filter(({ id }) => id !== local.memberId);
+    const response = state.membership.others(local.memberId);
     for (const id of [...this.#ownRemovals]) requests.proposer.pending.settle(id, { error: undefined, response });
   }
 

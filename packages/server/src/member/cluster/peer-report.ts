@@ -3,7 +3,7 @@
  * request names the sections that it needs, because some take I/O to produce. Serving a report changes no data, and a
  * report contains no secrets and no keys.
  */
-import { decodeDocument, reportpb } from "@etcd-ts/proto";
+import { decodeDocument, encodeText, reportpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -46,7 +46,7 @@ export function jsonSection<Value>(
   validate: (fields: Record<string, unknown>) => Value | undefined,
 ): SectionCodec<Value> {
   return {
-    encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
+    encode: (value) => encodeText(JSON.stringify(value)),
     decode: (bytes) => validate(JSON.parse(decodeDocument(bytes)) as Record<string, unknown>),
   };
 }

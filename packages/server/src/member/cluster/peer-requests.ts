@@ -3,7 +3,15 @@
  * and promotion requests. Paths, status codes and messages match etcd's. Only `holdsV2Path` is specific to this
  * implementation.
  */
-import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
+import {
+  EtcdError,
+  encodeText,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  leasepb,
+  type ResponseHeader,
+} from "@etcd-ts/proto";
+import { textLine } from "../../lib/text-line.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { encodeMembers, type Membership } from "../../state/membership/index.ts";
 import type { MvccStore } from "../../state/mvcc/index.ts";
@@ -43,50 +51,50 @@ export async function servePeer(parts: PeerResponseParts, request: PeerRequest):
     if (path === "/downgrade/enabled") {
       // Use a linearizable read: a member of the older release decides from this value whether it may join.
       const failure = await catchUp(parts);
-      if (failure !== undefined) return text(500, `failed linearized read: ${failure.message}`);
+      if (failure !== undefined) return textLine(500, `failed linearized read: ${failure.message}`);
 
       // No trailing newline: etcd parses the whole body as a boolean.
-      const word = new TextEncoder().encode(String(membership.downgrade.enabled));
+      const word = encodeText(String(membership.downgrade.enabled));
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
     }
-    if (path === holdsV2Path) return text(200, String(parts.v2.hasKeys));
+    if (path === holdsV2Path) return textLine(200, String(parts.v2.hasKeys));
     if (path === hashKvPath) return serveHashKv(parts.store, body);
-    return text(404, "404 page not found");
+    return textLine(404, "404 page not found");
   }
   if (path === "/leases") return keepAlive(parts, body);
   if (path === "/leases/internal") return timeToLive(parts, body);
   if (path.startsWith(promotePrefix)) return promote(parts, path.slice(promotePrefix.length));
-  return text(404, "404 page not found");
+  return textLine(404, "404 page not found");
 }
 
 async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerResponse> {
   const { id } = LeaseKeepAliveRequest.decode(body);
   const renewal = await leases.renewHere(id);
-  if (renewal === "notLeader") return text(400, "not a primary lessor");
-  if (renewal === "leaseNotFound") return text(404, "lease not found");
+  if (renewal === "notLeader") return textLine(400, "not a primary lessor");
+  if (renewal === "leaseNotFound") return textLine(404, "lease not found");
   return protobuf(LeaseKeepAliveResponse.encode({ header: noHeader, id, ttl: renewal.ttl }));
 }
 
 async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerResponse> {
   const { leaseTimeToLiveRequest: request } = leasepb.LeaseInternalRequest.decode(body);
-  if (request === undefined) return text(400, "error unmarshalling request");
+  if (request === undefined) return textLine(400, "error unmarshalling request");
 
   const here = await leases.timeToLiveHere(request.id, { keys: request.keys });
-  if (here === undefined) return text(500, "not a primary lessor");
+  if (here === undefined) return textLine(500, "not a primary lessor");
 
   const { lease } = here;
-  if (lease === undefined) return text(404, "lease not found");
+  if (lease === undefined) return textLine(404, "lease not found");
 
   const response = { header: noHeader, id: request.id, ttl: lease.ttl, grantedTtl: lease.grantedTtl, keys: lease.keys };
   return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: response }));
 }
 
 async function promote({ changes }: PeerResponseParts, idText: string): Promise<PeerResponse> {
-  if (!/^\d{1,20}$/.test(idText)) return text(404, `member ${idText} not found in cluster`);
+  if (!/^\d{1,20}$/.test(idText)) return textLine(404, `member ${idText} not found in cluster`);
   const outcome = await changes.promoteHere(BigInt(idText));
   if (!(outcome instanceof Error)) return json(200, encodeMembers(outcome));
-  if (!(outcome instanceof EtcdError)) return text(500, "Internal Server Error");
-  return text(promoteStatuses[outcome.text] ?? 500, promoteTexts[outcome.text] ?? outcome.text);
+  if (!(outcome instanceof EtcdError)) return textLine(500, "Internal Server Error");
+  return textLine(promoteStatuses[outcome.text] ?? 500, promoteTexts[outcome.text] ?? outcome.text);
 }
 
 const promoteStatuses: Readonly<Record<string, number>> = {
@@ -103,17 +111,9 @@ const promoteTexts: Readonly<Record<string, string>> = {
 };
 
 function json(status: number, body: string): PeerResponse {
-  return { status, headers: { "Content-Type": "application/json" }, body: new TextEncoder().encode(`${body}\n`) };
+  return { status, headers: { "Content-Type": "application/json" }, body: encodeText(`${body}\n`) };
 }
 
 function protobuf(body: Uint8Array): PeerResponse {
   return { status: 200, headers: { "Content-Type": "application/protobuf" }, body };
-}
-
-function text(status: number, body: string): PeerResponse {
-  return {
-    status,
-    headers: { "Content-Type": "text/plain; charset=utf-8" },
-    body: new TextEncoder().encode(`${body}\n`),
-  };
 }

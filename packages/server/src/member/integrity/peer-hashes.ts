@@ -3,7 +3,9 @@
  * implementation and Go etcd can check each other. A missing or failed response is not evidence of corruption.
  */
 
-import { decodeDocument, decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
+import { parseObject } from "../../lib/parse-json.ts";
+import { textLine } from "../../lib/text-line.ts";
 import type { Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 import { type Failure, type HashKv, isFailure, type MvccStore } from "../../state/mvcc/index.ts";
@@ -63,7 +65,7 @@ export class PeerHashes {
       "remote-peer-endpoints": peer.urls,
     };
     try {
-      const body = new TextEncoder().encode(JSON.stringify({ revision }));
+      const body = encodeText(JSON.stringify({ revision }));
       const response = await network.request(peer.id, { method: "GET", path: hashKvPath, body });
       if (response.status === 200) return { ...peer, found: parseHash(response.body), failure: undefined };
 
@@ -80,10 +82,11 @@ export class PeerHashes {
 /** Handles a peer's request for the hash at the revision given in `body`. */
 export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerResponse> {
   const revision = parseRevision(body);
-  if (revision === undefined) return refuse("error unmarshalling request");
+  if (revision === undefined) return textLine(400, "error unmarshalling request");
 
   const outcome: HashKv | Failure = await store.hashKv(revision);
-  if (isFailure(outcome)) return refuse(failureTexts[outcome.error as keyof typeof failureTexts] ?? outcome.error);
+  if (isFailure(outcome))
+    return textLine(400, failureTexts[outcome.error as keyof typeof failureTexts] ?? outcome.error);
 
   const { hash, currentRevision, compactRevision, hashRevision } = outcome;
   const response = {
@@ -94,12 +97,7 @@ export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8A
   };
 
   const headers = { "Content-Type": "application/json" };
-  return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(response)) };
-}
-
-function refuse(reason: string): PeerResponse {
-  const headers = { "Content-Type": "text/plain; charset=utf-8" };
-  return { status: 400, headers, body: new TextEncoder().encode(`${reason}\n`) };
+  return { status: 200, headers, body: encodeText(JSON.stringify(response)) };
 }
 
 function failureOf(status: number, text: string): PeerHashFailure {
@@ -123,15 +121,6 @@ function parseHash(body: Uint8Array): MemberHash {
   const numbers = { hash, compactRevision, currentRevision };
   if (!Object.values(numbers).every(Number.isSafeInteger)) throw new Error("the response contains no hash");
   return numbers as MemberHash;
-}
-
-function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(decodeDocument(body));
-    return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** The inputs of a corruption check. */

@@ -7,7 +7,7 @@
  */
 
 import { encodeFile } from "@etcd-ts/bbolt";
-import { etcdserverpb, Request } from "@etcd-ts/proto";
+import { encodeText, etcdserverpb, Request } from "@etcd-ts/proto";
 import { emptyConfState, noNode, type Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
 import {
@@ -207,11 +207,11 @@ async function* treePieces(backend: Backend): AsyncGenerator<Uint8Array> {
 
 /** Writes a database that holds only the backup's last index, which Go etcd requires. */
 async function writeIndex(disk: Disk, { path, lastIndex }: { path: string; lastIndex: number }): Promise<void> {
-  const key = new TextEncoder().encode("consistent_index");
+  const key = encodeText("consistent_index");
   const value = new Uint8Array(8);
   new DataView(value.buffer).setBigUint64(0, BigInt(lastIndex));
 
-  const content = [{ bucket: new TextEncoder().encode("meta"), entries: [{ key, value }] }];
+  const content = [{ bucket: encodeText("meta"), entries: [{ key, value }] }];
   const file = await disk.open(path, "create");
   try {
     for await (const { bytes, position } of encodeFile(content)) {

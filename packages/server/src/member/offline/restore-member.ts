@@ -7,7 +7,7 @@
  * The directory is built atomically: see `new-directory.ts`.
  */
 
-import { etcdserverpb } from "@etcd-ts/proto";
+import { encodeText, etcdserverpb } from "@etcd-ts/proto";
 import { ConfChangeType, type Entry, EntryType, encodeConfChange, noNode, type Snapshot } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
@@ -210,7 +210,7 @@ function bumpedRevision(
   backend: Backend,
   { from, revisionBump }: { readonly from: number; readonly revisionBump: number },
 ): number {
-  const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
+  const finished = backend.get(buckets.meta, encodeText("finishedCompactRev"));
   const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
 
   // Bump from the revision of the last record, as Go etcd's etcdutl does. If the result would not exceed the compacted

@@ -7,6 +7,7 @@
  * Source: rafthttp/snapshot_sender.go and etcdserver/snapshot_merge.go of 3.4 to 3.8.
  */
 import { BoltFile } from "@etcd-ts/bbolt";
+import { encodeText } from "@etcd-ts/proto";
 import type { Snapshot } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -96,7 +97,7 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   const database = await BoltFile.open(file);
   const records = await treeOf(data, database);
   const notes = await database.bucket(buckets.meta);
-  const storedIndex = await notes?.get(new TextEncoder().encode("consistent_index"));
+  const storedIndex = await notes?.get(encodeText("consistent_index"));
   const index = storedIndex === undefined ? 0 : readAppliedIndex({ get: () => storedIndex });
 
   // If the database were ahead of the snapshot, the entries between their indexes would be applied twice.
@@ -125,9 +126,8 @@ async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRec
 
 /** Yields a backend key-value pair for each current or removed member that the v2 tree lists. */
 function* memberPairs(records: SnapshotRecords): Generator<BackendPair> {
-  const encoder = new TextEncoder();
-  const keyOf = (id: bigint) => encoder.encode(formatId(id));
+  const keyOf = (id: bigint) => encodeText(formatId(id));
   const { members, removed } = membersIn(records);
   for (const member of members) yield { bucket: buckets.members, key: keyOf(member.id), value: encodeMember(member) };
-  for (const id of removed) yield { bucket: buckets.membersRemoved, key: keyOf(id), value: encoder.encode("removed") };
+  for (const id of removed) yield { bucket: buckets.membersRemoved, key: keyOf(id), value: encodeText("removed") };
 }

@@ -12,6 +12,7 @@
  * the install.
  */
 import type { HardState, Snapshot } from "@etcd-ts/raft";
+import { doubling } from "../../lib/doubling.ts";
 import { ended } from "../../lib/ended.ts";
 import type {
   Backend,
@@ -61,13 +62,13 @@ export class SnapshotInbox {
     this.#fsyncSeconds = parts.metrics.histogram({
       name: "etcd_snap_db_fsync_duration_seconds",
       help: "The latency distributions of fsyncing .snap.db file",
-      buckets: Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i),
+      buckets: doubling(0.001, 14),
     });
 
     this.#saveSeconds = parts.metrics.histogram({
       name: "etcd_snap_db_save_total_duration_seconds",
       help: "The total latency distributions of v3 snapshot save",
-      buckets: Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i),
+      buckets: doubling(0.1, 10),
     });
   }
 

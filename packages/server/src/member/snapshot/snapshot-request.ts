@@ -3,6 +3,7 @@
  * It is sent like any other snapshot, to the peer URL in the membership, so the request discloses no data to its
  * sender.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
@@ -31,7 +32,7 @@ export function serveSnapshotRequest(
 ): PeerResponse {
   const to = parseId(path.slice(snapshotRequestPrefix.length));
   if (to === undefined || to === memberId || membership.member(to) === undefined) {
-    return { status: 404, headers: {}, body: new TextEncoder().encode("member not found in cluster\n") };
+    return { status: 404, headers: {}, body: encodeText("member not found in cluster\n") };
   }
 
   // Term 1 precedes every election, so a recipient with a running Raft core does not mistake the sender for its leader.

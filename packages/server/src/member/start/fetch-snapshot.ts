@@ -3,7 +3,7 @@
  * so the first peer to send this member a message is queried for the member list. Any etcd-ts member can send the
  * snapshot, with or without a leader.
  */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import type { Message, Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger, PeerNetwork, PeerReceiver } from "../../ports/index.ts";
@@ -127,7 +127,7 @@ class SnapshotFetcher implements PeerReceiver {
   }
 
   async onRequest(): ReturnType<PeerReceiver["onRequest"]> {
-    return { status: 503, headers: {}, body: new TextEncoder().encode("the member is rebuilding its store\n") };
+    return { status: 503, headers: {}, body: encodeText("the member is rebuilding its store\n") };
   }
 
   onRemoved(): void {

@@ -12,7 +12,7 @@
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import type { Entry, MemoryStorage } from "@etcd-ts/raft";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -290,10 +290,6 @@ function* slicesIn(backend: Backend, bucket: Bucket): Generator<PairSlice> {
 }
 
 async function* nothing(): AsyncGenerator<BackendPair> {}
-
-function encodeText(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
-}
 
 /**
  * Sets the v2 index marker (`state/v2/index-marker.ts`) and commits it. The store must already be committed. Does

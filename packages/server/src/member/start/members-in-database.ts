@@ -1,8 +1,7 @@
 /** Reads the members and the cluster version from etcd's database file, the only place where etcd 3.8 stores them. */
 
 import type { BoltFile } from "@etcd-ts/bbolt";
-import type { Request } from "@etcd-ts/proto";
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText, type Request } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
 import { decodeMember, parseId, type ReadonlyMember } from "../../state/membership/index.ts";
 import {
@@ -52,7 +51,7 @@ export async function memberIdsIn(database: BoltFile): Promise<Set<bigint>> {
 
 /** Returns the cluster version, or undefined if none was decided. */
 export async function clusterVersionIn(database: BoltFile): Promise<string | undefined> {
-  const version = await (await database.bucket(buckets.cluster))?.get(new TextEncoder().encode("clusterVersion"));
+  const version = await (await database.bucket(buckets.cluster))?.get(encodeText("clusterVersion"));
   return version && decodeText(version);
 }
 

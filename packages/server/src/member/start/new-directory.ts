@@ -5,7 +5,7 @@
  * next build discards what an interrupted one left.
  */
 
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 import { parentOf } from "../../lib/parent-of.ts";
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
@@ -164,7 +164,7 @@ async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Buil
 async function noteWal({ target: { walDir }, marker }: Build): Promise<void> {
   if (walDir === undefined) return;
   await marker.truncate(0);
-  marker.writeNow([new TextEncoder().encode(noteOn(walDir))], 0);
+  marker.writeNow([encodeText(noteOn(walDir))], 0);
   await marker.sync();
 }
 

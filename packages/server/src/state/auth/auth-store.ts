@@ -11,7 +11,7 @@
  * revision.
  */
 
-import { authpb, type EtcdErrorCode, emptyBytes } from "@etcd-ts/proto";
+import { authpb, type EtcdErrorCode, emptyBytes, encodeText } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
 import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -24,8 +24,8 @@ import { UserPermissions } from "./user-permissions.ts";
  */
 export const rootName = "root";
 
-const enabledKey = (): Uint8Array => bytesOf("authEnabled");
-const revisionKey = (): Uint8Array => bytesOf("authRevision");
+const enabledKey = (): Uint8Array => encodeText("authEnabled");
+const revisionKey = (): Uint8Array => encodeText("authRevision");
 
 /** Why a change was rejected; undefined if it was made or was a no-op. */
 export type AuthRefusal = EtcdErrorCode | undefined;
@@ -149,7 +149,7 @@ export class AuthStore {
     if (name === "") return "userEmpty";
     if (this.#users.get(name) !== undefined) return "userAlreadyExist";
     if (password === undefined) return "noPasswordUser";
-    const bytes = bytesOf(name);
+    const bytes = encodeText(name);
     if (bytes.length > nameBytesMax) return "invalidAuthMgmt";
     this.#users.put({ name: bytes, password, roles: [], options: { noPassword } });
     return this.#changed();
@@ -187,7 +187,7 @@ export class AuthStore {
     if (user === undefined) return "userNotFound";
     if (role !== rootName && this.#roles.get(role) === undefined) return "roleNotFound";
     if (user.roles.includes(role)) return undefined;
-    const roles = [...user.roles, role].sort((a, b) => compareBytes(bytesOf(a), bytesOf(b)));
+    const roles = [...user.roles, role].sort((a, b) => compareBytes(encodeText(a), encodeText(b)));
     this.#users.put({ ...user, roles });
     return this.#changed();
   }
@@ -204,7 +204,7 @@ export class AuthStore {
   addRole(name: string): AuthRefusal {
     if (name === "") return "roleEmpty";
     if (this.#roles.get(name) !== undefined) return "roleAlreadyExist";
-    const bytes = bytesOf(name);
+    const bytes = encodeText(name);
     if (bytes.length > nameBytesMax) return "invalidAuthMgmt";
     this.#roles.put({ name: bytes, keyPermission: [] });
     return this.#changed();
@@ -272,10 +272,6 @@ export class AuthStore {
     new DataView(bytes.buffer).setBigUint64(0, BigInt(revision));
     this.#backend.put(buckets.auth, revisionKey(), bytes);
   }
-}
-
-function bytesOf(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }
 
 function withoutRole(user: authpb.User, role: string): authpb.User {

@@ -3,6 +3,7 @@
  * is too slow for the apply path, so the user is added first, and the hash is stored shortly afterwards. The backend
  * does not commit between the two steps, so a member that crashes between them applies the entry again.
  */
+import { encodeText } from "@etcd-ts/proto";
 import type { Backend, Logger } from "../../ports/index.ts";
 import type { AuthStore } from "./auth-store.ts";
 
@@ -45,7 +46,7 @@ export class ClearPasswords {
   async #hash(name: string, { password, place }: { password: string; place: Uint8Array }): Promise<void> {
     const { auth, hash, log } = this.#parts;
     try {
-      auth.settlePassword(name, place, new TextEncoder().encode(await hash(password)));
+      auth.settlePassword(name, place, encodeText(await hash(password)));
     } catch (error) {
       log.error("failed to hash a password; set it again with `etcdctl user passwd`", { "user-name": name, error });
     }

@@ -3,6 +3,7 @@
  * implementations. A member ID is the hash of the member's sorted peer URLs and the cluster token (and, for a member
  * added at run time, the time of the addition in seconds). The cluster ID is the hash of the initial members' IDs.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { sha1Prefix64 } from "../../lib/sha1.ts";
 import { compareText } from "./urls.ts";
 
@@ -13,7 +14,7 @@ export function computeMemberId(
 ): bigint {
   const moment = unixSeconds === undefined ? "" : String(Math.floor(unixSeconds));
   const text = [...peerUrls].sort(compareText).join("") + token + moment;
-  return sha1Prefix64(new TextEncoder().encode(text));
+  return sha1Prefix64(encodeText(text));
 }
 
 /** Computes the ID of a cluster from the IDs of its initial members. */

@@ -5,9 +5,9 @@
  * taken from the text itself.
  */
 
-import type { Member } from "@etcd-ts/proto";
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText, type Member } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
+import { parseObject } from "../../lib/parse-json.ts";
 import type { Parsed } from "./urls.ts";
 
 /** An immutable member record. An update replaces it with a new object. */
@@ -29,17 +29,17 @@ export interface ConfigChangeContext {
 
 /** Encodes a member as the JSON that is stored in bucket `members`. */
 export function encodeMember(member: ReadonlyMember): Uint8Array {
-  return new TextEncoder().encode(`{${memberFields(member)}}`);
+  return encodeText(`{${memberFields(member)}}`);
 }
 
 /** Encodes the context of a membership change as it is stored in the log. */
 export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChangeContext, "legacy">): Uint8Array {
-  return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
+  return encodeText(`{${memberFields(member)},"isPromote":${isPromote}}`);
 }
 
 /** Encodes the context of the log entry that adds a learner, unless the cluster then has `maxLearners` of them. */
 export function encodeLearnerAddition(member: ReadonlyMember, maxLearners: number): Uint8Array {
-  return new TextEncoder().encode(`{${memberFields(member)},"maxLearners":${maxLearners}}`);
+  return encodeText(`{${memberFields(member)},"maxLearners":${maxLearners}}`);
 }
 
 /**
@@ -50,7 +50,7 @@ export function encodeBootstrapMember(
   member: ReadonlyMember,
   { legacy }: Pick<ConfigChangeContext, "legacy">,
 ): Uint8Array {
-  return legacy ? new TextEncoder().encode(`{${memberFields(member)},"legacy":true}`) : encodeMember(member);
+  return legacy ? encodeText(`{${memberFields(member)},"legacy":true}`) : encodeMember(member);
 }
 
 /** Decodes a stored member. `id` is the ID from the record's key. */
@@ -89,15 +89,6 @@ function memberFields({ id, peerUrls, isLearner, name, clientUrls }: ReadonlyMem
   const named = name === "" ? "" : `,"name":${quote(name)}`;
   const clients = clientUrls.length === 0 ? "" : `,"clientURLs":[${clientUrls.map(quote).join(",")}]`;
   return `"id":${id},"peerURLs":[${peerUrls.map(quote).join(",")}]${learner}${named}${clients}`;
-}
-
-function parseObject(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null && !Array.isArray(value) ? { ...value } : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Parses a string array; Go encodes an empty one as `null`. */

@@ -6,8 +6,7 @@
  * skips it.
  */
 
-import type { EtcdErrorCode } from "@etcd-ts/proto";
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, type EtcdErrorCode, encodeText } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
 import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
 import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
@@ -166,6 +165,11 @@ export class Membership {
    */
   get members(): readonly ReadonlyMember[] {
     return this.#members;
+  }
+
+  /** Returns all members but one, sorted by id. */
+  others(ownId: bigint): readonly ReadonlyMember[] {
+    return this.members.filter(({ id }) => id !== ownId);
   }
 
   /** Members that vote, sorted by id. */
@@ -440,8 +444,4 @@ export class Membership {
 
 function oldWitnessKey(witness: WitnessSetting): Uint8Array {
   return encodeText(formatId(storageIdOf(witness)));
-}
-
-function encodeText(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }

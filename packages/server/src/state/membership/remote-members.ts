@@ -2,7 +2,8 @@
  * Encodes and decodes the member list that members send to each other (`/members` on the peer port), and finds a
  * joining member in that list. The member is found by its peer URLs, because it does not know its ID yet.
  */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
+import { isObject, parseJson } from "../../lib/parse-json.ts";
 import { formatId, parseId } from "./ids.ts";
 import type { InitialCluster } from "./initial-cluster.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
@@ -22,7 +23,7 @@ export function decodeMembers(text: string): Parsed<ReadonlyMember[]> {
   const members: ReadonlyMember[] = [];
   for (const { id, ...fields } of objects) {
     if (typeof id !== "string") return { ok: false, error: "a member without an id" };
-    const member = decodeMember(new TextEncoder().encode(JSON.stringify(fields)), BigInt(id));
+    const member = decodeMember(encodeText(JSON.stringify(fields)), BigInt(id));
     if (!member.ok) return member;
     members.push(member.value);
   }
@@ -88,11 +89,6 @@ function meaningOf(urls: readonly string[], resolved: ResolvedUrls | undefined):
 
 /** Parses JSON with IDs as strings, because numbers up to 2^64-1 exceed the precision of `JSON.parse`. */
 function parseObjects(text: string): Record<string, unknown>[] | undefined {
-  try {
-    const value: unknown = JSON.parse(text.replace(/"id":\s*(\d{1,20})/g, '"id":"$1"'));
-    const isObject = (one: unknown) => typeof one === "object" && one !== null && !Array.isArray(one);
-    return Array.isArray(value) && value.every(isObject) ? (value as Record<string, unknown>[]) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(text.replace(/"id":\s*(\d{1,20})/g, '"id":"$1"'));
+  return Array.isArray(value) && value.every(isObject) ? value : undefined;
 }

@@ -2,7 +2,7 @@
  * Records who removed a member. The cause is a short text (the mark), stored both as the log entry's context and as the
  * value in the `members_removed` bucket. Go etcd and earlier releases read neither.
  */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, encodeText } from "@etcd-ts/proto";
 
 const marks = {
   /** A client called the membership API. */
@@ -21,7 +21,7 @@ export const removalCauses = Object.keys(marks) as readonly RemovalCause[];
 
 /** Encodes a removal cause as the text to store. An unknown cause is encoded as etcd's plain `removed`. */
 export function encodeRemovalCause(cause: RemovalCause | undefined): Uint8Array {
-  return new TextEncoder().encode(cause === undefined ? "removed" : marks[cause]);
+  return encodeText(cause === undefined ? "removed" : marks[cause]);
 }
 
 /** Decodes the output of `encodeRemovalCause`. Returns undefined if the bytes name no known cause. */

@@ -1,5 +1,5 @@
 /** The names of rate limits, and of the clients that they apply to. */
-import { etcdError } from "@etcd-ts/proto";
+import { encodeText, etcdError } from "@etcd-ts/proto";
 
 /** The name of the limit for clients that no other limit matches. */
 export const defaultLimitName = "default";
@@ -30,8 +30,7 @@ export function canonicalLimitName(name: string): string {
   const type = Object.values(namePrefixes).find((one) => name.startsWith(one)) ?? "";
   const subject = name.slice(type.length);
   if (subject === "") throw invalid("the name is empty");
-  if (new TextEncoder().encode(name).length > nameBytesMax)
-    throw invalid(`the name is longer than ${nameBytesMax} bytes`);
+  if (encodeText(name).length > nameBytesMax) throw invalid(`the name is longer than ${nameBytesMax} bytes`);
   if (type !== "" && type !== namePrefixes.address) return name;
 
   const address = canonicalAddress(subject);

@@ -5,7 +5,7 @@
  *   quota/rate/NAME       quotapb.RateLimit
  */
 
-import { etcdError, quotapb } from "@etcd-ts/proto";
+import { encodeText, etcdError, quotapb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
 import { hasPrefix, prefixRange, quoteKey } from "../../lib/prefix.ts";
@@ -19,9 +19,8 @@ const prefixBytesMax = 1024;
 /** The prefix of all records of quotas and rate limits. */
 export const quotaKeyPrefix = "quota/";
 
-const encoder = new TextEncoder();
-const quotaKeys = encoder.encode(`${quotaKeyPrefix}prefix/`);
-const rateKeys = encoder.encode(`${quotaKeyPrefix}rate/`);
+const quotaKeys = encodeText(`${quotaKeyPrefix}prefix/`);
+const rateKeys = encodeText(`${quotaKeyPrefix}rate/`);
 
 /** Quotas and rate limits, as they are stored. */
 export interface QuotaRules {
@@ -31,7 +30,7 @@ export interface QuotaRules {
 
 /** Reads all prefix quotas and rate limits from a backend. */
 export function readQuotaRules(backend: Backend): QuotaRules {
-  const records = backend.slice(buckets.meta, { ...prefixRange(encoder.encode(quotaKeyPrefix)), limit: 2 * rulesMax });
+  const records = backend.slice(buckets.meta, { ...prefixRange(encodeText(quotaKeyPrefix)), limit: 2 * rulesMax });
   const below = (prefix: Uint8Array): BackendEntry[] => records.filter(({ key }) => hasPrefix(key, prefix));
   return {
     quotas: below(quotaKeys).map(({ value }) => quotapb.PrefixQuota.decode(value)),
@@ -145,12 +144,12 @@ export class QuotaStore {
   #setRateLimit(limit: quotapb.RateLimit): void {
     if (this.#rateLimits.size >= rulesMax && !this.#rateLimits.has(limit.name))
       throw invalid(`there are ${rulesMax} rate limits already; delete one first`);
-    this.#backend.put(buckets.meta, joined([rateKeys, encoder.encode(limit.name)]), quotapb.RateLimit.encode(limit));
+    this.#backend.put(buckets.meta, joined([rateKeys, encodeText(limit.name)]), quotapb.RateLimit.encode(limit));
     this.#rateLimits.set(limit.name, limit);
   }
 
   #deleteRateLimit(name: string): void {
     if (!this.#rateLimits.delete(name)) throw etcdError("rateLimitNotFound", { detail: JSON.stringify(name) });
-    this.#backend.delete(buckets.meta, joined([rateKeys, encoder.encode(name)]));
+    this.#backend.delete(buckets.meta, joined([rateKeys, encodeText(name)]));
   }
 }

@@ -5,6 +5,7 @@
  * The generators read a backend view in slices, and yield after each so that the caller can pause. Their memory does
  * not grow with the number of keys.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { successor } from "../../lib/bytes.ts";
 import { type BackendEntry, buckets, isCutSlice, type VisitEntry } from "../../ports/index.ts";
 import { machinesPath } from "./member-records.ts";
@@ -31,7 +32,6 @@ export interface V2Survey {
 
 const slice = { limit: 500, bytesMax: 256 * 1024 };
 const legacyPath = parentPath(machinesPath);
-const encoder = new TextEncoder();
 
 /** Returns which kinds of client data the stored tree holds. Throws `V2CorruptError` for a corrupt record. */
 export function* surveyV2(view: TreeView): Generator<undefined, V2Survey> {
@@ -49,7 +49,7 @@ export function* surveyV2(view: TreeView): Generator<undefined, V2Survey> {
 
 /** Visits, in key order, the records of bucket `v2` for a new cluster that has no members yet. */
 export function* visitClientRecords(view: TreeView, visit: VisitEntry): Generator<undefined, void> {
-  visit(indexKey, encoder.encode(String(yield* storedIndex(view))));
+  visit(indexKey, encodeText(String(yield* storedIndex(view))));
 
   let clusterDirectoryId = 0;
   let lastId = 0;
@@ -60,7 +60,7 @@ export function* visitClientRecords(view: TreeView, visit: VisitEntry): Generato
   });
 
   // A tree with a nonzero index records its members only if this directory exists.
-  visit(nodeKey(lastId + 1), encoder.encode(emptyDirectoryRecord(clusterDirectoryId, "members")));
+  visit(nodeKey(lastId + 1), encodeText(emptyDirectoryRecord(clusterDirectoryId, "members")));
 }
 
 function* storedIndex(view: TreeView): Generator<undefined, number> {

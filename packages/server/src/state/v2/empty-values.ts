@@ -2,11 +2,12 @@
  * Removes the values from the JSON record of a v2 event, so that loading the history need not decode and parse them.
  * They can total gigabytes.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { equalBytes, joined } from "../../lib/bytes.ts";
 
 const quote = 0x22;
 const backslash = 0x5c;
-const valueField = new TextEncoder().encode('"value":');
+const valueField = encodeText('"value":');
 
 /**
  * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Damage outside

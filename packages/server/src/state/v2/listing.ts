@@ -1,4 +1,5 @@
 /** Large directory listings: recognizing one before it is read, and writing one as JSON in slices. */
+import { encodeText } from "@etcd-ts/proto";
 import { sortInSlices } from "../mvcc/index.ts";
 import type { V2Event } from "./event.ts";
 import { formatNode, type NodeForm } from "./event-json.ts";
@@ -65,7 +66,6 @@ export function* listingPieces(
   event: V2Event,
   { form, sorted }: { readonly form: NodeForm; readonly sorted: boolean },
 ): Generator<Uint8Array | undefined, void, undefined> {
-  const encoder = new TextEncoder();
   const open: OpenDirectory[] = [{ children: [event.node].values(), closing: "}\n", separator: "" }];
   let text = `{"action":"${event.action}","node":`;
   for (let directory = open.at(-1); directory !== undefined; directory = open.at(-1)) {
@@ -85,10 +85,10 @@ export function* listingPieces(
       open.push({ children: nodes.values(), closing, separator: "" });
     }
     if (text.length < sliceChars / 2) continue;
-    yield encoder.encode(text);
+    yield encodeText(text);
     text = "";
   }
-  yield encoder.encode(text);
+  yield encodeText(text);
 }
 
 function byKey(left: NodeView, right: NodeView): number {

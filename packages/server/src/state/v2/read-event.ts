@@ -1,11 +1,12 @@
 /** Reads events in the JSON form of etcd's histories. */
+import { isObject } from "../../lib/parse-json.ts";
 import { type V2Event, v2Actions } from "./event.ts";
 import { parseTime } from "./go-time.ts";
 import type { NodeView } from "./node.ts";
 
 /** Returns the fields of a JSON object; undefined for anything else. */
 export function fieldsOf(json: unknown): Readonly<Record<string, unknown>> | undefined {
-  return typeof json === "object" && json !== null && !Array.isArray(json) ? { ...json } : undefined;
+  return isObject(json) ? json : undefined;
 }
 
 /** Returns whether a value is an index, a count or a size: a non-negative integer. */

@@ -2,6 +2,7 @@
  * Serializes the v2 key space in etcd's snapshot format (see `etcd-snapshot.ts`). It yields pieces and does not
  * recurse, so that it handles a tree of any depth and size. The consumer decides how much work is done at a time.
  */
+import { encodeText } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import { historyEventsMax } from "./event-history.ts";
 import { formatTime, zeroTimeText } from "./go-time.ts";
@@ -61,18 +62,17 @@ function* sortedNodes(children: ReadonlyMap<string, TreeNode>): Generator<Snapsh
  * the event loop.
  */
 export function* snapshotPieces(source: SnapshotSource): Generator<Uint8Array> {
-  const encoder = new TextEncoder();
   let text = "";
   let parts = 0;
   for (const part of snapshotParts(source)) {
     text += part;
     if (text.length >= pieceChars) {
-      yield encoder.encode(text);
+      yield encodeText(text);
       text = "";
       parts = 0;
     } else if (++parts % partsMax === 0) yield breath;
   }
-  yield encoder.encode(text);
+  yield encodeText(text);
 }
 
 function* snapshotParts({ root, index, history, stats }: SnapshotSource): Generator<string> {
