@@ -3,7 +3,7 @@
  * requires the role `root`.
  */
 import type { inspectpb } from "@etcd-ts/proto";
-import { type Handlers, unary } from "./unary.ts";
+import { answering, type Handlers } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Searches this member's audit log. `isWanted` returns false once the client has cancelled. */
@@ -14,13 +14,10 @@ export type AuditSearch = (
 /** Returns the handlers of the Audit service. `search` is undefined if the member has no audit log. */
 export function auditHandlers(member: V3Member, search: AuditSearch | undefined): Handlers<"Audit"> {
   return {
-    FindChanges: unary((request, reply, call) => {
+    FindChanges: answering(async (request, call) => {
       const own = { memberId: member.header(0).memberId, coversCluster: false, warnings: [] };
-      if (search === undefined) return reply(undefined, { searched: false, changes: [], ...own });
-      search({ ...request, isWanted: () => !call.cancelled }).then(
-        (response) => reply(undefined, { ...response, ...own }),
-        reply,
-      );
+      if (search === undefined) return { searched: false, changes: [], ...own };
+      return { ...(await search({ ...request, isWanted: () => !call.cancelled })), ...own };
     }),
   };
 }

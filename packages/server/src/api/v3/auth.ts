@@ -7,6 +7,7 @@ import {
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
   decodeText,
+  encodeText,
   etcdError,
   type ResponseHeader,
 } from "@etcd-ts/proto";
@@ -78,7 +79,7 @@ export function authHandlers(router: V3Router, parts: AuthServiceParts): Handler
       if (password !== "") {
         await service.checkNewPassword(call, request);
         // Configuration management sets the same password on every run. A new hash would end the user's logins.
-        if (await service.isCurrentPassword(request)) return { header: member.header(member.store.currentRevision) };
+        if (await service.isCurrentPassword(request)) return { header: member.currentHeader() };
       }
 
       const hashedPassword = password === "" ? request.hashedPassword : await service.hash(password);
@@ -147,7 +148,7 @@ class AuthService {
       );
       throw etcdError("notCapable");
     }
-    if (new TextEncoder().encode(password).length > passwordBytesMax) throw etcdError("passwordTooLong");
+    if (encodeText(password).length > passwordBytesMax) throw etcdError("passwordTooLong");
     if (password.length < passwordCharsSafe)
       this.#log.warn("weak password: it is short enough to guess", { "user-name": name });
   }

@@ -2,54 +2,32 @@
  * The Cluster service: lists and changes the membership. As in etcd, response headers carry no revision. Validation and
  * its errors are in `MembershipChanges`; this file only converts requests and responses.
  */
-import type { MemberListRequest, MemberListResponse, Member as MemberMessage, ResponseHeader } from "@etcd-ts/proto";
-import type { ChangeOutcome } from "../../member/index.ts";
+import type { Member as MemberMessage } from "@etcd-ts/proto";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { type Handlers, type Reply, unary } from "./unary.ts";
+import { caughtUp } from "./log-in.ts";
+import { answering, type Handlers, orThrow } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
 /** Returns the handlers of the Cluster service. */
 export function clusterHandlers(member: V3Member): Handlers<"Cluster"> {
   const { changes } = member.cluster;
+  const listing = (members: readonly ReadonlyMember[]) => ({
+    header: member.header(0),
+    members: members.map(memberMessage),
+  });
   return {
-    MemberList: unary((request, reply) => list(member, request, reply)),
-    MemberAdd: unary((request, reply) => {
-      changes.add(request).then((outcome) => {
-        if (outcome instanceof Error) return reply(outcome);
-        const members = outcome.members.map(memberMessage);
-        reply(undefined, { header: member.header(0), member: memberMessage(outcome.member), members });
-      }, reply);
+    MemberList: answering(async ({ linearizable }) => {
+      if (linearizable) await caughtUp(member);
+      return listing(member.membership.members);
     }),
-    MemberRemove: unary(({ id }, reply) => respond(member, changes.remove(id), reply)),
-    MemberUpdate: unary(({ id, peerUrls }, reply) => respond(member, changes.update(id, peerUrls), reply)),
-    MemberPromote: unary(({ id }, reply) => respond(member, changes.promote(id), reply)),
+    MemberAdd: answering(async (request) => {
+      const added = orThrow(await changes.add(request));
+      return { ...listing(added.members), member: memberMessage(added.member) };
+    }),
+    MemberRemove: answering(async ({ id }) => listing(orThrow(await changes.remove(id)))),
+    MemberUpdate: answering(async ({ id, peerUrls }) => listing(orThrow(await changes.update(id, peerUrls)))),
+    MemberPromote: answering(async ({ id }) => listing(orThrow(await changes.promote(id)))),
   };
-}
-
-interface MembersResponse {
-  header: ResponseHeader | undefined;
-  members: MemberMessage[];
-}
-
-function respond(member: V3Member, changing: Promise<ChangeOutcome>, reply: Reply<MembersResponse>): void {
-  changing.then((outcome) => {
-    if (outcome instanceof Error) reply(outcome);
-    else reply(undefined, { header: member.header(0), members: outcome.map(memberMessage) });
-  }, reply);
-}
-
-function list(member: V3Member, request: MemberListRequest, reply: Reply<MemberListResponse>): void {
-  const respondNow = (error?: Error) => {
-    if (error !== undefined) return reply(error);
-    reply(undefined, { header: member.header(0), members: memberList(member) });
-  };
-  if (request.linearizable) member.linearizableRead(respondNow);
-  else respondNow();
-}
-
-/** Returns the members as protobuf messages, sorted by id. */
-function memberList(member: V3Member): MemberMessage[] {
-  return member.membership.members.map(memberMessage);
 }
 
 function memberMessage(one: ReadonlyMember): MemberMessage {

@@ -37,7 +37,7 @@ export async function grantPermission(
   const held = withSameKey()?.filter(isSameRange) ?? [];
   const isHeld = held.length > 0 && held.every(({ permType }) => permType === perm.permType);
   if (isHeld && member.auth.authorizer.refusalUnlessRoot(options.by ?? nobody) === undefined)
-    return { header: member.header(member.store.currentRevision) };
+    return { header: member.currentHeader() };
 
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // The order of permissions with the same key is not relied on, because Go etcd sorts them with an unstable

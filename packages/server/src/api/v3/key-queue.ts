@@ -9,6 +9,7 @@ import {
   CompareTarget,
   DeleteRangeRequest,
   decodeText,
+  encodeText,
   errorCodeOfText,
   etcdError,
   FilterType,
@@ -85,7 +86,7 @@ export class KeyQueue {
    */
   async enter(wanted: bigint, value: Uint8Array): Promise<Place> {
     const lease = wanted === 0n ? await this.#newLease() : wanted;
-    const key = joined([this.#prefix, new TextEncoder().encode(BigInt.asUintN(64, lease).toString(16))]);
+    const key = joined([this.#prefix, encodeText(BigInt.asUintN(64, lease).toString(16))]);
     const txn = await this.#txn(
       {
         compare: [createdAt(key, 0)],

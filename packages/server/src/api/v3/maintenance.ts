@@ -6,18 +6,16 @@
 import {
   AlarmAction,
   AlarmType,
-  type DefragmentResponse,
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResponse,
   etcdError,
   type HashKVResponse,
-  type HashResponse,
   StatusResponse,
 } from "@etcd-ts/proto";
 import { alarmName } from "../../state/alarm/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
-import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
+import { answering, type Handlers, orThrow, unary, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 /** Returns the handlers of the Maintenance service, except for Snapshot, which is in `snapshot.ts`. */
@@ -31,15 +29,24 @@ export function maintenanceHandlers(router: V3Router, member: V3Member): Omit<Ha
       if (action === AlarmAction.GET) router.callers.mustHaveName(call);
       else router.callers.mustBeRoot(call);
       member.propose("alarm", call.message, (error, response) => {
-        if (response !== undefined && !isOf34(member)) response.header = member.header(member.store.currentRevision);
+        if (response !== undefined && !isOf34(member)) response.header = member.currentHeader();
         reply(error, response);
       });
     }),
-    Defragment: unary((_request, reply) => defragment(member, reply)),
-    Hash: unary((_request, reply, call) => hash(member, () => !call.cancelled, reply)),
-    HashKV: unary(({ revision }, reply, call) => hashKv(member, { revision, isWanted: () => !call.cancelled }, reply)),
-    Downgrade: unary((request, reply) => downgrade(member, request, reply)),
-    MoveLeader: unary((request, reply) => moveLeader(member, request.targetId, reply)),
+    Defragment: answering(async () => {
+      await member.defragment();
+      return { header: isOf34(member) ? undefined : member.currentHeader() };
+    }),
+    Hash: answering(async (_request, call) => {
+      const hash = await member.store.hash(() => !call.cancelled);
+      return { header: member.currentHeader(), hash };
+    }),
+    HashKV: answering(({ revision }, call) => hashKv(member, revision, () => !call.cancelled)),
+    Downgrade: answering((request) => downgrade(member, request)),
+    MoveLeader: answering(async ({ targetId }) => {
+      orThrow(await member.cluster.leadership.moveTo(targetId));
+      return { header: undefined };
+    }),
   };
 }
 
@@ -53,7 +60,7 @@ function status(member: V3Member): StatusResponse {
     downgradeInfo: { ...membership.downgrade },
   };
   return StatusResponse.create({
-    header: member.header(member.store.currentRevision),
+    header: member.currentHeader(),
     version: options.version,
     dbSize: sizeBytes,
     dbSizeInUse: sizeInUseBytes,
@@ -74,40 +81,19 @@ function statusErrors(member: V3Member): string[] {
   return [...noLeader, ...alarms.map((one) => `memberID:${one.memberId} alarm:${alarmName(one.alarm)}${end}`)];
 }
 
-function defragment(member: V3Member, reply: Reply<DefragmentResponse>): void {
-  const header = () => (isOf34(member) ? undefined : member.header(member.store.currentRevision));
-  member.defragment().then(() => reply(undefined, { header: header() }), reply);
-}
-
-function hash(member: V3Member, isWanted: () => boolean, reply: Reply<HashResponse>): void {
-  const { store } = member;
-  store.hash(isWanted).then((hash) => reply(undefined, { header: member.header(store.currentRevision), hash }), reply);
-}
-
-function hashKv(
-  member: V3Member,
-  { revision, isWanted }: { revision: number; isWanted: () => boolean },
-  reply: Reply<HashKVResponse>,
-): void {
+async function hashKv(member: V3Member, revision: number, isWanted: () => boolean): Promise<HashKVResponse> {
   const { store } = member;
   // etcd 3.4 rejects a HashKV at the compaction revision itself, whereas 3.5 and later accept it.
   if (revision > 0 && revision === store.compactRevision && isOf34(member)) throw etcdError("compacted");
-  store.hashKv(revision, isWanted).then((outcome) => {
-    if (isFailure(outcome)) return reply(etcdError(outcome.error));
-    const { hash, compactRevision } = outcome;
-    const hashRevision = isOf34(member) ? 0 : outcome.hashRevision;
-    reply(undefined, { header: member.header(store.currentRevision), hash, compactRevision, hashRevision });
-  }, reply);
+  const outcome = await store.hashKv(revision, isWanted);
+  if (isFailure(outcome)) throw etcdError(outcome.error);
+
+  const { hash, compactRevision } = outcome;
+  const hashRevision = isOf34(member) ? 0 : outcome.hashRevision;
+  return { header: member.currentHeader(), hash, compactRevision, hashRevision };
 }
 
-function moveLeader(member: V3Member, target: bigint, reply: Reply<{ header: undefined }>): void {
-  member.cluster.leadership.moveTo(target).then((error) => {
-    if (error === undefined) reply(undefined, { header: undefined });
-    else reply(error);
-  }, reply);
-}
-
-function downgrade(member: V3Member, { action, version }: DowngradeRequest, reply: Reply<DowngradeResponse>): void {
+async function downgrade(member: V3Member, { action, version }: DowngradeRequest): Promise<DowngradeResponse> {
   const { downgrades } = member.cluster;
   const actions: Readonly<Record<number, () => Promise<Error | undefined>>> = {
     [DowngradeAction.VALIDATE]: () => downgrades.validate(version),
@@ -116,9 +102,6 @@ function downgrade(member: V3Member, { action, version }: DowngradeRequest, repl
   };
   const act = actions[action];
   if (act === undefined) throw etcdError("unknownMethod");
-  act().then((error) => {
-    const clusterVersion = (member.membership.clusterVersion ?? "").replace(/\.0$/, "");
-    if (error !== undefined) reply(error);
-    else reply(undefined, { header: member.header(member.store.currentRevision), version: clusterVersion });
-  }, reply);
+  orThrow(await act());
+  return { header: member.currentHeader(), version: (member.membership.clusterVersion ?? "").replace(/\.0$/, "") };
 }

@@ -1,6 +1,7 @@
 /** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
 import { EtcdError, etcdError, keysBelow, quotapb } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
+import { byName } from "../../lib/by-name.ts";
 import { encodeExtension } from "../../state/apply/index.ts";
 import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../state/quota/index.ts";
 import { refusalIn } from "./callers.ts";
@@ -15,7 +16,7 @@ const usageRowsMax = 10_000;
 /** Returns the handlers of the Quota service. */
 export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quota"> {
   const { quotas } = member.state;
-  const header = () => member.header(member.store.currentRevision);
+  const header = () => member.currentHeader();
   const change = (call: UnaryCall, asked: Partial<quotapb.QuotaChange>, done: Reply<never>) =>
     propose(member, { change: quotapb.QuotaChange.create(asked), call, router }, done);
   const whenCurrent = (call: UnaryCall, reply: Reply<never>, run: () => void) => {
@@ -52,7 +53,7 @@ export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quo
     ),
     RateLimitList: unary((_request, reply, call) =>
       whenCurrent(call, reply, () => {
-        const limits = [...quotas.rateLimits.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+        const limits = [...quotas.rateLimits.values()].sort(byName);
         reply(undefined, { header: header(), limits });
       }),
     ),
@@ -105,7 +106,7 @@ function reportUsage(
   const { prefix, depth, separator, limit } = request;
   if (separator.length > 1) throw etcdError("invalidLimit", { detail: "the separator must be one byte" });
   router.callers.mustRead(call, keysBelow(prefix));
-  const header = member.header(member.store.currentRevision);
+  const header = member.currentHeader();
   const bounded = { depth: Math.min(depth, usageDepthMax), limit: Math.min(limit, usageRowsMax) || undefined };
   member.local.prefixUsage
     .scan({ prefix, ...bounded, separator: separator[0], isWanted: () => !call.cancelled })

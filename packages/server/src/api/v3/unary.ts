@@ -75,6 +75,21 @@ export function unary<Request, Response>(
     });
 }
 
+/** Returns a unary handler that replies with the result of `handle`, or fails with the error that it throws. */
+export function answering<Request, Response>(
+  handle: (request: Request, call: UnaryCall) => Promise<NoInfer<Response>>,
+): UnaryHandler<Request, Response> {
+  return unary(
+    (request, reply, call) => void handle(request, call).then((response) => reply(undefined, response), reply),
+  );
+}
+
+/** Returns the outcome of an operation, or throws it if it is an error. */
+export function orThrow<Outcome>(outcome: Outcome | Error): Outcome {
+  if (outcome instanceof Error) throw outcome;
+  return outcome;
+}
+
 /** Returns a unary handler that does its own decoding and encoding. */
 export function undecoded(
   handle: (call: UnaryCall) => void,
