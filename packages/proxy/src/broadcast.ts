@@ -5,7 +5,7 @@
  */
 import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etcd-ts/client";
 import { type Event, FilterType, WatchCreateRequest as WatchCreate, type WatchCreateRequest } from "@etcd-ts/proto";
-import { bytesName } from "./bytes-name.ts";
+import { keyString } from "@etcd-ts/server";
 
 /** A client's watch, in the form in which a `Broadcast` delivers events to it. */
 export interface Listener {
@@ -193,5 +193,5 @@ export class Broadcasts {
 }
 
 function nameOf({ key, rangeEnd }: Interval): string {
-  return `${key.length}:${bytesName(key)}${bytesName(rangeEnd)}`;
+  return `${key.length}:${keyString(key)}${keyString(rangeEnd)}`;
 }

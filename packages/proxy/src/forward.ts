@@ -4,6 +4,7 @@
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo, methodRulesOf, requestMetadata, services } from "@etcd-ts/proto";
+import { messageOf } from "@etcd-ts/server";
 import {
   type GrpcServer,
   type GrpcStatus,
@@ -64,8 +65,7 @@ function ownNameOf({ path, metadata }: ServerCall): Record<string, string> | und
 
 /** Converts an error to a status, so that the client sees the member's own error. */
 export function statusOf(error: unknown): GrpcStatus {
-  if (!(error instanceof EtcdError))
-    return { code: grpcCodes.internal, message: error instanceof Error ? error.message : String(error) };
+  if (!(error instanceof EtcdError)) return { code: grpcCodes.internal, message: messageOf(error) };
   const { grpc: code, message, retryAfterMs, isFinal } = error;
   if (isFinal) return { code, message, metadata: Metadata.of([[requestMetadata.outcome, "final"]]) };
   if (retryAfterMs === undefined) return { code, message };

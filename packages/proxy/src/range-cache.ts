@@ -4,7 +4,7 @@
  * authorized the caller and reported that the store is still at that revision.
  */
 import type { ResponseHeader } from "@etcd-ts/proto";
-import { bytesName } from "./bytes-name.ts";
+import { keyString } from "@etcd-ts/server";
 
 const entryCountMax = 2_048;
 const totalBytesMax = 64 * 1024 * 1024;
@@ -34,7 +34,7 @@ export class RangeCache {
    * method.
    */
   async get(request: Uint8Array, validate: () => Promise<ResponseHeader | undefined>): Promise<Uint8Array | undefined> {
-    const name = request.length > requestBytesMax ? undefined : bytesName(request);
+    const name = request.length > requestBytesMax ? undefined : keyString(request);
     if (name !== undefined && this.#responses.has(name)) {
       this.observe(await validate());
       const response = this.#responses.get(name);
@@ -55,7 +55,7 @@ export class RangeCache {
     this.observe(header);
     if (header === undefined || request.length > requestBytesMax || response.length > totalBytesMax) return;
 
-    const name = bytesName(request);
+    const name = keyString(request);
     this.#delete(name);
     this.#responses.set(name, new Uint8Array(response));
     this.#totalBytes += response.length;

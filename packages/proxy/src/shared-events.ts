@@ -3,8 +3,8 @@
  * upstream watches have delivered the same bytes, so sharing needs no authorization.
  */
 import { Event, WatchResponse } from "@etcd-ts/proto";
+import { equalBytes, keyString } from "@etcd-ts/server";
 import { retainable } from "@etcd-ts/wire";
-import { bytesName } from "./bytes-name.ts";
 
 /**
  * The size from which an event is stored alone, so that it is shared however a member has batched it. Smaller events
@@ -89,9 +89,9 @@ export class SharedEvents {
 
     // The name only finds a candidate: filters, or a restore of the cluster, can give other events the same name.
     const { modRevision, key } = events[0]!.kv!;
-    const name = `${modRevision} ${bytes.length} ${bytesName(key)}`;
+    const name = `${modRevision} ${bytes.length} ${keyString(key)}`;
     const found = this.#chunks.get(name);
-    if (found !== undefined && areEqual(found.bytes, bytes)) {
+    if (found !== undefined && equalBytes(found.bytes, bytes)) {
       found.holderCount++;
       return found;
     }
@@ -115,10 +115,4 @@ function groupsOf(events: readonly Event[]): Event[][] {
     isInRun = isSmall;
   }
   return groups;
-}
-
-/** Compares two arrays of the same length. */
-function areEqual(left: Uint8Array, right: Uint8Array): boolean {
-  for (let at = 0; at < left.length; at++) if (left[at] !== right[at]) return false;
-  return true;
 }

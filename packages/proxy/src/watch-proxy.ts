@@ -14,9 +14,9 @@ import {
   watchEndingOf,
   wireErrors,
 } from "@etcd-ts/proto";
+import { keyString } from "@etcd-ts/server";
 import { type GrpcStatus, retainable, type StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
-import { bytesName } from "./bytes-name.ts";
 import { type ForwardParts, statusOf, translateUnary } from "./forward.ts";
 import { fragmentsOf } from "./fragments.ts";
 import type { Identity } from "./identities.ts";
@@ -232,8 +232,8 @@ class ProxiedStream implements ProgressWaiter {
     if (startRevision < 0) return wireErrors.compacted.text;
     if (watchId !== 0 && this.#listeners.has(watchId)) return "mvcc: duplicate watch ID provided on the WatchStream";
 
-    const end = bytesName(rangeEnd);
-    const isEmpty = end !== "" && end !== "\0" && end <= bytesName(key);
+    const end = keyString(rangeEnd);
+    const isEmpty = end !== "" && end !== "\0" && end <= keyString(key);
     return isEmpty ? "mvcc: watcher range is empty" : undefined;
   }
 

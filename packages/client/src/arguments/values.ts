@@ -3,6 +3,7 @@
  * It throws a TypeError for the wrong kind of value, and a RangeError for a value out of range. Nothing is coerced
  * unless the meaning is certain.
  */
+import { encodeText } from "@etcd-ts/proto";
 
 /**
  * A function that validates an argument and returns it in its canonical form, or throws an error that names the
@@ -10,7 +11,6 @@
  */
 export type Check<Value> = (value: unknown, name: string) => Value;
 
-const utf8 = new TextEncoder();
 const decimal = /^-?\d{1,20}$/;
 const loneSurrogate = /\p{Surrogate}/u;
 
@@ -81,7 +81,7 @@ export const borrowBytes: Check<Uint8Array> = (value, name) => {
     // Reject lone surrogates. UTF-8 encoding would turn each into U+FFFD, so different strings would become the same
     // bytes.
     if (loneSurrogate.test(value)) throw new RangeError(`${name} contains a lone surrogate, which UTF-8 cannot encode`);
-    return utf8.encode(value);
+    return encodeText(value);
   }
   if (!isBytes(value)) throw wrongType(name, { wanted: "a string or a Uint8Array", value });
   // Copy an empty array to detect a detached (transferred) buffer, which also has length 0 but throws when it is

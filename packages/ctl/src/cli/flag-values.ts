@@ -3,7 +3,7 @@
  * when it is set, so a command sees only valid values.
  */
 import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
-import { inUnit, redactQuotedDatabaseUrls } from "@etcd-ts/server";
+import { byName, inUnit, redactQuotedDatabaseUrls } from "@etcd-ts/server";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 
@@ -30,7 +30,7 @@ export class FlagValues {
 
   /** Every flag of the set, in the order of their names. */
   get flags(): Flag[] {
-    return [...this.#flags.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
+    return [...this.#flags.values()].sort(byName);
   }
 
   /** Finds a flag by its name. */

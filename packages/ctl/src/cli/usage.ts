@@ -1,4 +1,5 @@
 /** Formats a command's help and usage as cobra does: description, usage line, subcommands by group, and flags. */
+import { byName } from "@etcd-ts/server";
 import { goQuote } from "../text/index.ts";
 import {
   type Command,
@@ -75,15 +76,13 @@ const isNothing = ({ kind, preset }: Flag): boolean =>
 
 /** Returns a line for each flag: its names, value type, description, and default unless that is a zero value. */
 export function formatFlags(flags: readonly Flag[]): string {
-  const lines = flags
-    .toSorted((one, other) => (one.name < other.name ? -1 : 1))
-    .map((flag) => {
-      const { word, usage } = unquoteUsage(flag);
-      const preset =
-        flag.kind === "stringSlice" ? `[${flag.preset}]` : flag.kind === "string" ? goQuote(flag.preset) : flag.preset;
-      const names = `${flag.short === undefined ? "     " : `  -${flag.short},`} --${flag.name}${word}`;
-      return { names, about: `${usage}${isNothing(flag) ? "" : ` (default ${preset})`}` };
-    });
+  const lines = flags.toSorted(byName).map((flag) => {
+    const { word, usage } = unquoteUsage(flag);
+    const preset =
+      flag.kind === "stringSlice" ? `[${flag.preset}]` : flag.kind === "string" ? goQuote(flag.preset) : flag.preset;
+    const names = `${flag.short === undefined ? "     " : `  -${flag.short},`} --${flag.name}${word}`;
+    return { names, about: `${usage}${isNothing(flag) ? "" : ` (default ${preset})`}` };
+  });
   const width = Math.max(...lines.map(({ names }) => names.length));
   return lines.map(({ names, about }) => `${names.padEnd(width)}   ${about}\n`).join("");
 }

@@ -106,9 +106,9 @@ export interface Shell {
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**
    * Returns a client transport that reloads the certificate files when they change. Throws if one of the files is
-   * unusable. Without this method, a client reads the files once, through `readFile`.
+   * unusable.
    */
-  openTransport?(tls: PageTls): Transport;
+  openTransport(tls: PageTls): Transport;
   /** Describes each certificate in a regular file; none if the file is unusable. */
   readCertificates?(file: string): CertificateSummary[];
   /** Replacements for the clock and the random source of clients, which a deterministic simulation needs. */

@@ -3,9 +3,8 @@
  * represented by the lone surrogates U+DC80 to U+DCFF, which valid text never contains, so nothing is lost between the
  * command line and the server.
  */
-import { decodeStrictText } from "@etcd-ts/proto";
+import { decodeStrictText, encodeText } from "@etcd-ts/proto";
 
-const encoder = new TextEncoder();
 const loneByte = /[\udc80-\udcff]/;
 
 /** Converts bytes to a string losslessly. `bytesOf` is the inverse. */
@@ -24,12 +23,12 @@ export function textOf(bytes: Uint8Array): string {
 
 /** Encodes a text as UTF-8, and restores the invalid bytes that `textOf` preserved. */
 export function bytesOf(text: string): Uint8Array {
-  if (!loneByte.test(text)) return encoder.encode(text);
+  if (!loneByte.test(text)) return encodeText(text);
   const parts: number[] = [];
   for (const char of text) {
     const code = char.charCodeAt(0);
     if (char.length === 1 && code >= 0xdc80 && code <= 0xdcff) parts.push(code - 0xdc00);
-    else for (const byte of encoder.encode(char)) parts.push(byte);
+    else for (const byte of encodeText(char)) parts.push(byte);
   }
   return Uint8Array.from(parts);
 }

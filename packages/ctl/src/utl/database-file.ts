@@ -1,6 +1,6 @@
 /** Reads etcd's database file, the format of snapshots and of Go etcd's `member/snap/db`. */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
-import { DecodeError, KeyValue } from "@etcd-ts/proto";
+import { DecodeError, encodeText, KeyValue } from "@etcd-ts/proto";
 import { crc32c } from "@node-rs/crc32";
 import { commandError, type DataFile, type DataFiles } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
@@ -68,7 +68,7 @@ export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
   }
 
   const meta = await database.bucket("meta");
-  const version = await meta?.get(new TextEncoder().encode("storageVersion"));
+  const version = await meta?.get(encodeText("storageVersion"));
   const totalSize = database.pageCount * database.pageSizeBytes;
   return { hash, revision, totalKey: live.size, totalSize, version: version === undefined ? "" : textOf(version) };
 }
@@ -120,7 +120,7 @@ export interface KeysHash {
 export async function hashKeys(database: BoltFile, wanted: number): Promise<KeysHash> {
   const meta = await database.bucket("meta");
   const compactions = await Promise.all(
-    ["scheduledCompactRev", "finishedCompactRev"].map((name) => meta?.get(new TextEncoder().encode(name))),
+    ["scheduledCompactRev", "finishedCompactRev"].map((name) => meta?.get(encodeText(name))),
   );
   const compacted = Math.max(0, ...compactions.map((value) => (value === undefined ? 0 : revisionOf(value).main)));
   let last = Math.max(1, compacted);
@@ -132,7 +132,7 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
 
   const revision = wanted === 0 ? last : wanted;
   const seen = compacted === 0 ? undefined : await visibleRecords(database, { revision, compacted });
-  let hash = crc32c(new TextEncoder().encode("key"));
+  let hash = crc32c(encodeText("key"));
   for await (const { main, name, key, value } of recordsOf(database)) {
     if (main > revision) break;
     if (main > compacted || seen?.get(name) === textOf(key)) hash = crc32c(value, crc32c(key, hash));

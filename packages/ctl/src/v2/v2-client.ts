@@ -3,6 +3,7 @@
  * URLs of all members from the first member that responds.
  */
 import { binaryText, encodeBase64 } from "@etcd-ts/data";
+import { encodeText } from "@etcd-ts/proto";
 import type { PageResponse, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
 
@@ -127,7 +128,7 @@ export class V2Client {
       headers: {
         ...(body !== undefined && {
           "content-type": type,
-          "content-length": String(new TextEncoder().encode(body).length),
+          "content-length": String(encodeText(body).length),
         }),
         ...(user && { authorization: `Basic ${encodeBase64(bytesOf(`${user.name}:${user.password}`))}` }),
       },

@@ -1,7 +1,7 @@
 /**
  * Creates a client from the endpoint, TLS and authentication flags.
  */
-import { RawClient, type TlsOptions, type Transport } from "@etcd-ts/client";
+import { RawClient, type Transport } from "@etcd-ts/client";
 import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, failCommand, type Shell, usageError } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
@@ -105,17 +105,15 @@ export async function connectTo(
   const { cert, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
   const isSecure = cert !== "" || cacert !== "" || serverName !== "" || insecureSkipVerify || !isInsecure;
   const transport = openTransport(cluster, shell);
-  // A custom transport loads the certificates itself. In that case, the empty `tls` only selects TLS for endpoints
-  // without a scheme.
-  const tls = transport === undefined ? await readTlsOptions(cluster, shell) : {};
 
   const options = {
     endpoints: cluster.endpoints,
     connectTimeoutMs: patience.dialTimeoutMs,
     keepaliveIntervalMs: patience.keepaliveIntervalMs,
     keepaliveTimeoutMs: patience.keepaliveTimeoutMs,
-    ports: { ...shell.clientPorts, ...(transport && { transport }) },
-    ...(isSecure && { tls }),
+    ports: { ...shell.clientPorts, transport },
+    // The transport loads the certificates. The empty `tls` only selects TLS for endpoints without a scheme.
+    ...(isSecure && { tls: {} }),
     ...(auth && { auth }),
     // Suppress warnings: Go's etcdctl prints none for TLS flags with an http:// endpoint, and scripts read stderr.
     onWarning: () => {},
@@ -135,27 +133,9 @@ export async function connectTo(
   }
 }
 
-function openTransport(cluster: Cluster, shell: Shell): Transport | undefined {
+function openTransport(cluster: Cluster, shell: Shell): Transport {
   try {
-    return shell.openTransport?.(cluster);
-  } catch (error) {
-    throw usageError(fileErrorText(error as Error));
-  }
-}
-
-async function readTlsOptions(cluster: Cluster, shell: Shell): Promise<TlsOptions> {
-  const { cert, key, cacert, serverName, insecureSkipVerify } = cluster;
-  if ((cert === "") !== (key === "")) {
-    throw usageError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
-  }
-
-  try {
-    return {
-      ...(cert !== "" && { cert: await shell.readFile(cert), key: await shell.readFile(key) }),
-      ...(cacert !== "" && { ca: await shell.readFile(cacert) }),
-      ...(serverName !== "" && { serverName }),
-      insecureSkipVerify,
-    };
+    return shell.openTransport(cluster);
   } catch (error) {
     throw usageError(fileErrorText(error as Error));
   }

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NodeShell } from "../adapters/index.ts";
 import { ExitError, type Shell } from "../ports/index.ts";
 import { runEtcdctl } from "./etcdctl.ts";
 
 // Not a unit test: the client really tries to connect, to a Unix socket that cannot exist.
+const openTransport: Shell["openTransport"] = (tls) => new NodeShell().openTransport(tls);
 
 test("a watch reports once that no member is reachable, and keeps retrying", async () => {
   const complaints: string[] = [];
@@ -35,6 +37,7 @@ test("a command that times out logs why the members were unreachable", async () 
     env: {},
     isTerminal: false,
     err: (piece) => complaints.push(String(piece)),
+    openTransport,
   };
   await assert.rejects(runEtcdctl(shell as Shell), { exitCode: 1, message: "context deadline exceeded" });
   assert.match(complaints.join(""), /^Warning: the last attempt at unix:.*nobody failed: .*ENOTDIR.*\n$/);
@@ -66,6 +69,7 @@ for (const command of ["endpoint health", "endpoint status", "snapshot save back
       },
       createFile: () => Promise.resolve({ write: done, finish: done, close: done }),
       removeFile: done,
+      openTransport,
     };
     await assert.rejects(runEtcdctl(shell as Shell), ExitError);
     assert.deepEqual(prompts, ["Password: "]);

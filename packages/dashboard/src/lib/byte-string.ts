@@ -4,16 +4,14 @@
  */
 
 import { binaryText as fromArray, strictText, binaryBytes as toArray } from "@etcd-ts/data";
-import { prefixEnd } from "@etcd-ts/proto";
+import { encodeText, prefixEnd } from "@etcd-ts/proto";
 
 /** A string with one character per byte. */
 export type ByteString = string;
 
-const encoder = new TextEncoder();
-
 /** Returns the UTF-8 encoding of a text. */
 export function utf8Bytes(text: string): ByteString {
-  return fromArray(encoder.encode(text));
+  return fromArray(encodeText(text));
 }
 
 /** Decodes bytes as UTF-8; undefined if they are invalid. */

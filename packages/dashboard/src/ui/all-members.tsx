@@ -1,5 +1,4 @@
 /** Collects per-member reports, such as slow requests or watchers, from all members of the cluster. */
-
 import type { ClusterReport } from "@etcd-ts/server";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";

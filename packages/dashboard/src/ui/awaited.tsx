@@ -1,5 +1,4 @@
 /** Renders a list that is fetched from the member, including its loading, error and empty states. */
-
 import type { ComponentChildren } from "preact";
 import { ErrorNotice } from "./error-notice.tsx";
 import type { RequestState } from "./use-request.ts";

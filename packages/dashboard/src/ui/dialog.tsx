@@ -1,5 +1,4 @@
 /** Modal dialogs. The browser keeps the focus inside, and closes them with Escape, which first warns of typed text. */
-
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useApp } from "./app-context.ts";

@@ -2,6 +2,7 @@
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
+import { messageOf } from "@etcd-ts/server";
 import type { HttpHandler, HttpResponse, HttpRoute } from "@etcd-ts/server/node";
 import { type TlsDialer, withReason } from "@etcd-ts/wire/node";
 
@@ -41,7 +42,7 @@ async function serveHealth(client: EtcdClient): Promise<HttpResponse> {
     // An authentication error still shows that the cluster is healthy.
     const isRefused =
       error instanceof EtcdError && ["permissionDenied", "userEmpty", "invalidAuthToken"].includes(error.code);
-    if (!isRefused) reason = `GET ERROR:${error instanceof Error ? error.message : String(error)}`;
+    if (!isRefused) reason = `GET ERROR:${messageOf(error)}`;
   }
 
   const body = JSON.stringify({ health: String(reason === ""), reason });

@@ -4,6 +4,7 @@
  */
 import type { EventEmitter } from "node:events";
 import { hostname } from "node:os";
+import { messageOf } from "@etcd-ts/server";
 import {
   collectGarbage,
   createProxyMonitoring,
@@ -148,6 +149,6 @@ function registrationOf(flags: ProxyFlags) {
 }
 
 main(process.argv.slice(3)).catch((error: unknown) => {
-  process.stderr.write(`Error: ${error instanceof Error ? error.message : String(error)}\n`);
+  process.stderr.write(`Error: ${messageOf(error)}\n`);
   process.exitCode = 1;
 });

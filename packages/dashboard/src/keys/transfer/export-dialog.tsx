@@ -1,5 +1,6 @@
 /** Saves the keys of a prefix in the format of `etcdctl export`, after showing a preview of their names. */
 import { type KeyRecord, writeExport } from "@etcd-ts/data";
+import { encodeText } from "@etcd-ts/proto";
 import { saveFile } from "../../adapters/index.ts";
 import { KeyValues, Leases } from "../../api/index.ts";
 import { type ByteString, prefixRange, toArray } from "../../lib/byte-string.ts";
@@ -30,7 +31,7 @@ export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString;
     for await (const piece of writeExport(header, withTtls(read.records, new Leases(connection)))) text += piece;
 
     const name = ["etcd", ...(prefix.slice(0, 100).match(/\w+/g) ?? []), read.revision].join("-");
-    saveFile(`${name}.jsonl`, new TextEncoder().encode(text));
+    saveFile(`${name}.jsonl`, encodeText(text));
   };
 
   return (
