@@ -2,8 +2,11 @@
 // process itself. In Node 26, `--test-timeout` only fails the test, and a socket or a loop that the test leaves behind
 // would block the run forever.
 
+/** Whether a variable such as `SPACE_SEEDS` asks for a long run. */
+const hasMoreSeeds = Object.keys(process.env).some((name) => name.endsWith("_SEEDS"));
+
 /** Maximum duration of a test, and in Node 20 of a test file. */
-export const testTimeoutMs = 15 * 60_000;
+export const testTimeoutMs = (hasMoreSeeds ? 12 * 60 : 15) * 60_000;
 
 /**
  * Time that the process may run beyond the test timeout before it is ended, so that Node can first report which test
