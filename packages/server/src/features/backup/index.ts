@@ -10,7 +10,7 @@ export {
   recordBranch,
   recordTimeline,
   type TimelineRecord,
-  timelinesIn,
+  timelineRecordsIn,
 } from "./timeline-record.ts";
 export { type Verified, verifyTimeline } from "./verify-timeline.ts";
 export { withoutSecrets } from "./without-secrets.ts";

@@ -70,11 +70,11 @@ export function mandateOf(record: TimelineRecord, { index, hasMoved }: { index: 
   return hasMoved ? {} : record;
 }
 
-/** Returns the timeline in the v2 tree, and those that the entries which it has not applied may set. */
-export function timelinesIn(v2: V2Store, unapplied: readonly Entry[]): string[] {
+/** Returns the record in the v2 tree, and then those that the entries which it has not applied may set. */
+export function timelineRecordsIn(v2: V2Store, unapplied: readonly Entry[]): TimelineRecord[] {
   const proposed = unapplied.map(requestIn).flatMap((read) => {
     const request = read !== undefined && "request" in read ? read.request : undefined;
     return request?.path === timelineRecordPath ? (JSON.parse(request.val) as TimelineRecord) : [];
   });
-  return [readTimelineRecord(v2), ...proposed].flatMap(({ timeline }) => timeline ?? []);
+  return [readTimelineRecord(v2), ...proposed];
 }

@@ -62,7 +62,7 @@ export async function consultBackup(
 ): Promise<BackupFinding | undefined> {
   const { timeline } = survivor;
   if (store === undefined) return timeline === undefined ? undefined : new Error("--backup-url is not set");
-  if (!isComparable(survivor)) return new Error("this member's store names no timeline");
+  if (survivor.branch === undefined) return new Error("this member's store names no timeline");
 
   const end = findEnd(store, survivor, clock).catch((error: Error) => error);
   return (
@@ -75,11 +75,6 @@ export async function readLastUpload(store: ObjectStore, path: string): Promise<
   const timeline = new Timeline(store, path);
   const [end, heartbeat] = await Promise.all([timeline.end(), newestHeartbeat(timeline)]);
   return end && { ...heartbeat, index: end.index };
-}
-
-/** Returns whether a member's data has a timeline, or was restored from an archive, and so has a place in a backup. */
-export function isComparable({ timeline, branch }: Survivor): boolean {
-  return timeline !== undefined || branch?.givesUp !== undefined;
 }
 
 /** Returns whether the backup shows no sign of a successor. It takes three requests. Rejects if the store fails. */

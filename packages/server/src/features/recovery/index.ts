@@ -5,7 +5,6 @@ export {
   type BackupFinding,
   consultBackup,
   isBackupAhead,
-  isComparable,
   isUndisturbed,
   type LastUpload,
   readLastUpload,

@@ -18,7 +18,7 @@ import { formatId, Membership, type ReadonlyMember } from "../../state/membershi
 import { readAppliedIndex, readAppliedTerm, readRevision } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { readTimelineRecord, type TimelineRecord, timelinesIn } from "../backup/index.ts";
+import { type TimelineRecord, timelineRecordsIn } from "../backup/index.ts";
 import { replacedIdsOf } from "./recovery-record.ts";
 
 /** The data directory of a member, and its WAL directory if that is separate. */
@@ -42,8 +42,9 @@ export interface Survivor extends Identity, Directories, LogEnd {
   readonly isWaiting: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
-  /** The record of that timeline in the store, and all timelines that the store or the log names. */
+  /** The record of that timeline, or of a restore before it. Data without one has no place in a backup. */
   readonly branch?: TimelineRecord | undefined;
+  /** All timelines that the store or the log names. */
   readonly timelines?: readonly string[] | undefined;
   /** The peer URLs of the server that starts on the data, if there is one. */
   readonly advertisedUrls?: readonly string[];
@@ -105,13 +106,14 @@ export function survivorIn(
 
 /** Returns what a member's data says of its timeline, unless a quorum recovery has ended that since. */
 export function currentTimelineIn(backend: Backend, survivor: Survivor): Partial<Survivor> {
-  const facts = timelineFacts(V2Store.open({ backend }), survivor);
-  return (facts.branch.generationIndex ?? 0) < (survivor.membership.generations.at(-1)?.index ?? 0) ? {} : facts;
+  return timelineFacts(V2Store.open({ backend }), survivor, survivor.membership.generations.at(-1)?.index);
 }
 
-function timelineFacts(v2: V2Store, { history: { raftLog, appliedIndex } }: Survivor) {
-  const branch = readTimelineRecord(v2);
-  return { branch, timeline: branch.timeline, timelines: timelinesIn(v2, entriesAfter(raftLog, appliedIndex)) };
+/** The store lags behind the log, so after a crash only the log may have the timeline of this generation. */
+function timelineFacts(v2: V2Store, { history: { raftLog, appliedIndex } }: Survivor, generationIndex = 0) {
+  const records = timelineRecordsIn(v2, entriesAfter(raftLog, appliedIndex));
+  const branch = records.find((one) => (one.timeline ?? one.givesUp) && (one.generationIndex ?? 0) >= generationIndex);
+  return { branch, timeline: branch?.timeline, timelines: records.flatMap(({ timeline }) => timeline ?? []) };
 }
 
 type Listed = Pick<Survivor, "membership" | "memberId">;

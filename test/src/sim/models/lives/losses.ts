@@ -7,9 +7,11 @@ import type { LifeWorld } from "./life-world.ts";
 export async function loseAllDisks(world: LifeWorld): Promise<boolean> {
   const { production } = world;
   const expected = world.expectation();
+  const clusterId = world.leaders[0]?.member?.clusterId;
   world.pauseClients();
   if (world.oneIn(3)) await production.shutDown();
   else production.cutPower();
+  if (clusterId !== undefined) noteLastUpload(world, clusterId.toString(16));
 
   // A scheduled job does not know that production is down.
   if (world.oneIn(4)) await pruneKeeping(world, expected.kept);
@@ -18,6 +20,22 @@ export async function loseAllDisks(world: LifeWorld): Promise<boolean> {
   const hasWaited = await bringUp(world, production);
   world.handOver(production, expected);
   return hasWaited;
+}
+
+/**
+ * Notes a first snapshot that a cluster has uploaded just before its end. If it had no record yet, because it was still
+ * checking that its predecessor has stopped, its writes need a choice.
+ */
+function noteLastUpload(world: LifeWorld, clusterId: string): void {
+  const archive = world.storage.archiveAt(world.production.settings.backupUrl);
+  const timeline = archive
+    .names(".checkpoint")
+    .findLast((name) => name.startsWith(clusterId))
+    ?.split("/checkpoints/")[0];
+  if (timeline === undefined || world.timeline.startsWith(clusterId)) return;
+
+  world.timeline = timeline;
+  if (archive.names(`${timeline.replace("/", "-")}.record`).length === 0) world.mistake ??= "a loss before the record";
 }
 
 /** Loses every disk, and again while the restored cluster serves and uploads its first snapshot. */

@@ -41,3 +41,7 @@ for (const { after, script, isChart = false, size = 1, waitsFor } of lives) {
     );
   });
 }
+
+test("an image waits although only its log, and not yet its store, has the timeline", async () => {
+  for (const seed of [183, 357]) assert.deepEqual((await simulateLife(seed)).complaints, [], `seed ${seed}`);
+});

@@ -4,7 +4,7 @@ import { entriesAfter, type Member, type MemberOptions, memberPaths, type OwnHis
 import { type Disk, readTextFile } from "../../../ports/index.ts";
 import { membershipAfter } from "../../../state/apply/index.ts";
 import { formatId, formatLineage, type ReadonlyMember } from "../../../state/membership/index.ts";
-import { timelinesIn } from "../../backup/index.ts";
+import { timelineRecordsIn } from "../../backup/index.ts";
 import type { Survivor } from "../../recovery/index.ts";
 import { readLastWrite } from "../files/last-write.ts";
 import type { DataCopy, ListedMember } from "./data-copy.ts";
@@ -40,7 +40,7 @@ export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog):
     term: member.term,
     revision: member.store.currentRevision,
     members: [...next.members, ...leaving].map(listed),
-    timelines: timelinesIn(member.v2, unapplied),
+    timelines: timelineRecordsIn(member.v2, unapplied).flatMap(({ timeline }) => timeline ?? []),
   };
 }
 

@@ -10,7 +10,6 @@ import {
   type ForcedStartPorts,
   findSupersessions,
   firstInForce,
-  isComparable,
   isUndisturbed,
   readLastUpload,
   successorOf,
@@ -97,7 +96,7 @@ async function findLaterBackup(
   { survivor, notes, self }: Inspection,
   { ports: { backup, clock, log }, ask }: Gathering & { ask(): Promise<StatusResponse[]> },
 ): Promise<LaterBackup | undefined> {
-  if (backup === undefined || survivor === undefined || !isComparable(survivor)) return undefined;
+  if (backup === undefined || survivor?.branch === undefined) return undefined;
 
   const read = <Value>(timeoutMs: number, reading: Promise<Value>) =>
     beforeTimeout(clock, timeoutMs, reading).catch(
