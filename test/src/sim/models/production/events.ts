@@ -181,7 +181,16 @@ function startOn(world: World, at: number, disk: Disk): boolean {
   const movedTo = disk.site === at ? undefined : at;
   if (data !== undefined && at === world.production) {
     const isKnown = writesOf(data).every((write) => world.owed.includes(write) || disk.givenUp !== undefined);
-    promise(1, isKnown || world.hasMistake, "production serves a write that was given up, or another cluster's");
+    // Further writes on the default timeline, or on one of another archive, look like some that were not uploaded yet.
+    const isElsewhere = world.archives[1 - world.sites[at]!.archive]!.uploads.some(
+      (one) => one.disk.path === disk.path,
+    );
+    const seemsNew = disk.path === defaultOf(archiveAt(world, at)) || (last === undefined && isElsewhere);
+    promise(
+      1,
+      isKnown || seemsNew || world.hasMistake,
+      "production serves a write that was given up, or another cluster's",
+    );
     world.owed = world.owed.filter((write) => disk.site !== at || disk.givenUp?.includes(write) !== true);
   }
   if (data !== undefined) return serve(world, at, movedTo === data.movedTo ? data : { ...data, movedTo });

@@ -231,8 +231,8 @@ export function revertedWait(evidence: string): WaitRecord {
 /** Returns the `WaitRecord` for a data directory that returns after a restore at its cluster's addresses. */
 export function returnedWait(successor: { readonly timeline: string; readonly revision: number }): WaitRecord {
   const reason =
-    `the backup has gone on as timeline ${successor.timeline} since this data directory was last used, for example ` +
-    "after a start without its volume, a recovery or a change of the key";
+    `the backup has gone on as timeline ${successor.timeline} without this data, for example after ` +
+    "a start without its volume, a recovery, a change of the key, or a restore of this data from another archive";
   return { code: "reverted", reason, loses: "", mayKeepData: true, successorRevision: successor.revision };
 }
 

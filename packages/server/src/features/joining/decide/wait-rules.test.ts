@@ -90,6 +90,7 @@ test("only an operator gives up the writes of a successor, which are the first c
   const backup = succeeded({ differs: true });
   const { choices, histories } = waitOf({ backup });
   assert.deepEqual([choices[0]?.keep, histories.at(-1)?.revision], ["backup", 900]);
+  assert.equal(waitOf({ backup, own: { ...copy("1", "2:10,2:10"), revision: 1000 } }).histories.at(-1)?.revision, 900);
 
   const decision = decisionOf({ backup, waitRecord: { ...revertedWait("old"), decision: "keepData" } });
   assert.equal(decision.kind === "serve" && decision.takesDefault, true);

@@ -344,7 +344,9 @@ function historiesOf({ self, own, responses, backup }: WaitEvidence): History[] 
   const none: History = { hosts: [], revision: 0, isServing: false, lastWriteMs: 0 };
   const histories = groups.map((group) => group.reduce(mergeHistories, none));
   const end = backup?.successor?.differs === true ? backup.successor : backup;
-  if (end === undefined || histories.some(({ revision }) => revision >= end.revision)) return histories;
+  // A successor is never the member's own history, however high that one's revision is.
+  if (end === undefined || histories.slice(Number(end !== backup)).some(({ revision }) => revision >= end.revision))
+    return histories;
   return [...histories, { ...none, revision: end.revision, lastWriteMs: end.timeMs }];
 }
 
