@@ -928,7 +928,7 @@ const unsafe = {
       "force-new-cluster",
       "switch",
       "false",
-      "Create a new single-member cluster from this member's data, for disaster recovery after quorum loss. Not with --join.",
+      "Create a new single-member cluster from this member's data after quorum loss. Not with --join.",
       needsRaft,
     ),
     row("unsafe-no-fsync", "switch", "false", "Disable fsync. A crash can lose acknowledged writes."),
