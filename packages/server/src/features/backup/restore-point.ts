@@ -26,6 +26,7 @@ import {
   type RestorePlan,
   rejectDoubt,
   warningsAbout,
+  whyUndecided,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
@@ -50,7 +51,12 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
     try {
       return await follow({ ...parts, timeline }, plan, target);
     } catch (error) {
-      if (!isArchiveDamage(error) || !(await isPruned(timeline, firstCheckpointOf(plan)))) throw error;
+      if (!isArchiveDamage(error)) throw error;
+      if (!(await isPruned(timeline, firstCheckpointOf(plan)))) {
+        // The default may be the wrong timeline, and so have another key.
+        const choice = !first.isNamed && whyUndecided(plan.all, plan.chosen.place);
+        throw choice ? new ArchiveError(`${error.message}. Also, ${choice}`) : error;
+      }
       if (attempt === attemptsMax) {
         throw new ArchiveError("retention deletes snapshots faster than they are restored: raise --backup-retention");
       }

@@ -42,6 +42,10 @@ for (const { after, script, isChart = false, size = 1, waitsFor } of lives) {
   });
 }
 
+test("a restore that lacks the key of a forgotten default says how to choose production's timeline", async () => {
+  assert.deepEqual((await simulateLife(658)).complaints, []);
+});
+
 test("an image waits although only its log, and not yet its store, has the timeline", async () => {
   for (const seed of [183, 357]) assert.deepEqual((await simulateLife(seed)).complaints, [], `seed ${seed}`);
 });
