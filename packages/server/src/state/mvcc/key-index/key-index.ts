@@ -28,8 +28,8 @@ export interface Revision {
   readonly sub: number;
 }
 
-/** Called with each version a scan finds; returning false ends the scan. It must not change the index. */
-export type VisitVersion = (main: number, sub: number) => boolean;
+/** Gets each version of a scan, and its key's slot; returning false ends the scan. It must not change the index. */
+export type VisitVersion = (main: number, sub: number, leaf: Pick<Leaf, "state">, slot: number) => boolean;
 
 /** The version that a put creates, and what the lessor needs to know about the previous version. */
 export interface PutOutcome {
@@ -223,7 +223,7 @@ export class KeyIndex {
         if (left <= 0) return leaf.keyAt(slot);
         const mark = this.#markAt(leaf, slot, options.revision);
         if (mark < 0 || mark % 2 === 1) continue;
-        if (!visit(this.#foundMain, mark / 2)) return undefined;
+        if (!visit(this.#foundMain, mark / 2, leaf, slot)) return undefined;
       }
       from = next;
     }

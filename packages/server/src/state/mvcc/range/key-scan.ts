@@ -2,9 +2,13 @@
  * Walks and counts the keys of a range at its revision, in key order and in slices. Every range starts with this walk,
  * regardless of its sort order.
  */
-import type { KeyIndex } from "../key-index/key-index.ts";
+import type { KeyIndex, VisitVersion } from "../key-index/key-index.ts";
 import type { RangePlan } from "./range-plan.ts";
-import { VersionList } from "./version-list.ts";
+
+/** Collects the versions that a scan finds. */
+export interface VersionSink {
+  push(...version: Parameters<VisitVersion>): void;
+}
 
 /** A scan of the keys in an interval, which can be restarted from the beginning. */
 export class KeyScan {
@@ -60,11 +64,12 @@ export class KeyScan {
   }
 
   /** Scans about `keysMax` keys and adds the versions found to a list. */
-  take(keysMax: number, found: VersionList = new VersionList()): VersionList {
+  take<List extends VersionSink>(keysMax: number, found: List): List {
     const { interval, revision } = this.#plan;
     const isCounted = this.#count !== undefined;
-    this.#from = this.#index.scan({ start: this.#from!, end: interval.end }, { revision, keysMax }, (main, sub) => {
-      if (this.#seen++ < this.#wanted) found.push(main, sub);
+    const rest = { start: this.#from!, end: interval.end };
+    this.#from = this.#index.scan(rest, { revision, keysMax }, (main, sub, leaf, slot) => {
+      if (this.#seen++ < this.#wanted) found.push(main, sub, leaf, slot);
       return !isCounted || this.#seen < this.#wanted;
     });
     return found;

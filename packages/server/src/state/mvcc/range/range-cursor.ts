@@ -165,8 +165,9 @@ export class RangeCursor {
   }
 
   #openSource(): VersionSource {
-    const { descending, order, keep } = this.#plan;
-    if (order !== undefined) return sortedVersions(this.#scan, this.#work, { records: this.#records, order, keep });
+    const { descending, order, keep, limit } = this.#plan;
+    if (order !== undefined)
+      return sortedVersions(this.#scan, this.#work, { records: this.#records, order, keep, limit });
     return descending ? descendingVersions(this.#scan, this.#work) : ascendingVersions(this.#scan, this.#work);
   }
 

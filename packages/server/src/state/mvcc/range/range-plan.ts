@@ -9,10 +9,10 @@
  * - the count is the number of keys in the interval, ignoring filters and limit; with `count_only`, nothing else is
  *   computed.
  */
-import { type KeyValue, type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
+import { type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
 import { intervalOf, type KeyInterval } from "../key-interval.ts";
-import { type RecordOrder, recordOrder } from "./record-order.ts";
+import { type RecordOrder, recordOrder, type SortFields } from "./record-order.ts";
 
 const sortOrders = new Set<number>(Object.values(SortOrder));
 
@@ -45,7 +45,7 @@ export interface RangePlan {
   readonly takeMax: number;
   /** Whether the keys are requested in descending order, which the index supports directly. */
   readonly descending: boolean;
-  readonly keep: ((kv: KeyValue) => boolean) | undefined;
+  readonly keep: ((kv: SortFields) => boolean) | undefined;
   /** The order in which to sort the records; undefined if the range is sorted by key. */
   readonly order: RecordOrder | undefined;
 }
@@ -76,7 +76,7 @@ export function planRange(
   };
 }
 
-function filterOf(request: RangeRequest): ((kv: KeyValue) => boolean) | undefined {
+function filterOf(request: RangeRequest): ((kv: SortFields) => boolean) | undefined {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   if (!(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision)) return undefined;
   return ({ modRevision, createRevision }) =>

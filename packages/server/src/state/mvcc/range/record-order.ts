@@ -18,11 +18,16 @@ export interface Candidate extends Revision {
   readonly weight: number | Uint8Array;
 }
 
+/** The fields of a KeyValue that a range is filtered and sorted by. The key index has all but the value. */
+export type SortFields = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & Partial<KeyValue>;
+
 /** A sort order for records: its direction, and the function that extracts the sort key. */
 export interface RecordOrder {
   readonly descending: boolean;
+  /** Whether `weigh` needs the value. */
+  readonly isByValue: boolean;
   /** Returns the sort key of a record. */
-  weigh(kv: KeyValue): number | Uint8Array;
+  weigh(kv: SortFields): number | Uint8Array;
 }
 
 type Weigh = RecordOrder["weigh"];
@@ -31,13 +36,13 @@ const weights: Readonly<Record<number, Weigh>> = {
   [SortTarget.VERSION]: ({ version }) => version,
   [SortTarget.CREATE]: ({ createRevision }) => createRevision,
   [SortTarget.MOD]: ({ modRevision }) => modRevision,
-  [SortTarget.VALUE]: ({ value }) => value.slice(0, headBytes),
+  [SortTarget.VALUE]: ({ value }) => value!.slice(0, headBytes),
 };
 
 /** Returns the order for a sort target; `undefined` for KEY and for an invalid target. */
 export function recordOrder(target: number, descending: boolean): RecordOrder | undefined {
   const weigh = weights[target];
-  return weigh === undefined ? undefined : { descending, weigh };
+  return weigh === undefined ? undefined : { descending, isByValue: target === SortTarget.VALUE, weigh };
 }
 
 /**

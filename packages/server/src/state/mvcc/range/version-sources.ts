@@ -5,17 +5,22 @@
  *
  *   ascending    none: the index has the keys in this order
  *   descending   16 bytes a key
- *   sorted       some 60 bytes a key, and up to 128 of a value it is sorted by
+ *   sorted       some 60 bytes a key, and up to 128 of a value it is sorted by, for at most about twice the limit
  */
 import { KeyValue } from "@etcd-ts/proto";
 import type { Revision } from "../key-index/key-index.ts";
 import type { Records } from "../records/records.ts";
 import type { KeyScan } from "./key-scan.ts";
 import type { RangePlan } from "./range-plan.ts";
-import { type Candidate, candidateComparison, type RecordOrder } from "./record-order.ts";
+import { type Candidate, candidateComparison, type RecordOrder, type SortFields } from "./record-order.ts";
 import type { SliceWork } from "./slice-work.ts";
 import { sortInSlices } from "./sort-in-slices.ts";
 import { VersionList } from "./version-list.ts";
+
+/** Number of candidates that a sort collects beyond twice its limit, so that a small limit causes few sorts. */
+const spareCandidates = 64;
+/** Maximum number of keys whose state a sort holds at once, even if its slices have no limit. */
+const scannedKeysMax = 8192;
 
 /** A list of key versions (their revisions), in the sort order of the range request. */
 export interface Versions {
@@ -29,7 +34,7 @@ export type VersionSource = Generator<Versions | undefined, Versions, void>;
 /** Yields the versions of a range in ascending key order, one batch per slice. */
 export function* ascendingVersions(scan: KeyScan, work: SliceWork): VersionSource {
   for (;;) {
-    const found = scan.take(work.keysMax);
+    const found = scan.take(work.keysMax, new VersionList());
     if (scan.done) return found;
     yield found;
   }
@@ -43,28 +48,51 @@ export function* descendingVersions(scan: KeyScan, work: SliceWork): VersionSour
 }
 
 /**
- * Scans and sorts a range in slices, and then returns all versions that pass its filter, ordered by a field of their
- * records.
+ * Scans and sorts a range in slices, and then returns the versions that pass its filter, ordered by a field of their
+ * records. It returns at least the first `limit + 1` of them, the last of which shows that there are more.
+ *
+ * A lock's waiters each ask for the first or last of all its keys. So a record is read only if the index lacks the
+ * field, and versions that cannot be within the limit are dropped early.
  */
 export function* sortedVersions(
   scan: KeyScan,
   work: SliceWork,
-  { records, order, keep }: { records: Records; order: RecordOrder } & Pick<RangePlan, "keep">,
+  { records, order, keep, limit }: { records: Records; order: RecordOrder } & Pick<RangePlan, "keep" | "limit">,
 ): VersionSource {
-  const candidates: Candidate[] = [];
+  const compare = candidateComparison(order, (revision) => records.peek(revision));
+  let candidates: Candidate[] = [];
+  let last: Candidate | undefined;
+
   for (;;) {
-    const found = scan.take(work.keysMax);
-    for (let at = 0; at < found.length; at++) {
-      while (work.isSpent) yield;
-      const revision = found.at(at);
-      const record = records.peek(revision);
-      work.spend(record.length);
-      const kv = KeyValue.decode(record);
-      if (keep === undefined || keep(kv)) candidates.push({ ...revision, weight: order.weigh(kv) });
+    const found: (Revision & { readonly kv: SortFields | undefined })[] = [];
+    scan.take(Math.min(work.keysMax, scannedKeysMax), {
+      push(main, sub, leaf, slot) {
+        // The index has these fields only for a key's newest version.
+        const newest = order.isByValue ? undefined : leaf.state(slot);
+        found.push({ main, sub, kv: newest?.modRevision === main ? newest : undefined });
+      },
+    });
+
+    for (const version of found) {
+      let { kv } = version;
+      if (kv === undefined) {
+        while (work.isSpent) yield;
+        const record = records.peek(version);
+        work.spend(record.length);
+        kv = KeyValue.decode(record);
+      }
+      if (keep !== undefined && !keep(kv)) continue;
+
+      // A tie with `last` is dropped too, because ties are in key order.
+      const candidate = { main: version.main, sub: version.sub, weight: order.weigh(kv) };
+      if (last !== undefined && compare(candidate, last) >= 0) continue;
+      if (candidates.push(candidate) < 2 * limit + spareCandidates) continue;
+
+      candidates = yield* sortInSlices(candidates, compare, work);
+      candidates.length = limit + 1;
+      last = candidates[limit];
     }
-    if (scan.done) break;
+    if (scan.done) return yield* sortInSlices(candidates, compare, work);
     yield;
   }
-  const compare = candidateComparison(order, (revision) => records.peek(revision));
-  return yield* sortInSlices(candidates, compare, work);
 }
