@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
+import type { UnaryCall } from "@etcd-ts/wire";
 import fc from "fast-check";
+import { joined } from "../../lib/bytes.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
-import { applyPut, applyTxn, checkTxn, isFailure, MvccStore } from "../../state/mvcc/index.ts";
+import { applyPut, applyTxn, checkTxn, deferReads, isFailure, MvccStore } from "../../state/mvcc/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { TxnStream } from "./txn-stream.ts";
 
@@ -45,4 +47,26 @@ test("a Txn response whose ranges are deferred until after later writes equals t
   });
   fc.assert(property, { numRuns: 200 });
   assert.ok(deferredCount > 80, String(deferredCount));
+});
+
+test("a streamed Txn response is written in pieces of about one slice, however many ranges it has", () => {
+  const store = filledStore();
+  const keys = Array.from({ length: 126 }, (_, index) => Uint8Array.of(10 + index));
+  for (const one of keys)
+    applyPut(store, PutRequest.create({ key: one, value: new Uint8Array(10_000).fill(one[0]!) }), { leases });
+  const ranges = keys.map((one) => RangeRequest.create({ key: one }));
+  ranges.splice(60, 0, RangeRequest.create({ key: keys[0]!, rangeEnd: keys[40]! }));
+  const txn = TxnRequest.create({ success: ranges.map((requestRange) => RequestOp.create({ requestRange })) });
+  const expected = applyTxn(store, txn, { leases });
+  const parts = deferReads(store, txn);
+  assert.ok(!isFailure(expected) && !isFailure(parts));
+
+  const written: Uint8Array[] = [];
+  const pieces = { write: (piece: Uint8Array) => written.push(piece.slice()) > 0 };
+  const call = { replyInPieces: () => pieces } as unknown as UnaryCall;
+  Array.from(new TxnStream(store, parts, expected.response.header!).send(call));
+
+  assert.deepEqual(joined(written), raw.TxnResponseRaw.encode(expected.response));
+  assert.ok(written.length <= 30, `${written.length} writes`);
+  assert.ok(written.every((piece) => piece.length <= 140 * 1024));
 });

@@ -30,11 +30,10 @@ interface OpenRange {
 }
 
 /**
- * A contiguous part of the encoded response. Each segment is either encoded bytes, or a cursor that supplies a range's
- * key-values.
+ * A contiguous part of the encoded response. Each segment is either encoded bytes, or the key-values of a range.
  */
 interface Layout {
-  readonly segments: readonly (Uint8Array | RangeCursor)[];
+  readonly segments: readonly (Uint8Array | OpenRange)[];
   readonly sizeBytes: number;
 }
 
@@ -83,7 +82,7 @@ export class TxnStream {
 
   /** Returns the whole encoded response. Use it only if the first `measure` returned true. */
   encode(): Uint8Array {
-    return joined(Array.from(piecesOf(this.#layoutOf(this.#txn, this.#header)), (piece) => piece.slice()));
+    return joined(this.#layoutOf(this.#txn, this.#header).segments.flatMap(copiesOf));
   }
 
   /**
@@ -100,7 +99,7 @@ export class TxnStream {
       const pieces = call.replyInPieces(layout.sizeBytes);
       const cursors = Array.from(this.#ranges.values(), ({ cursor }) => cursor);
       const deadline = new CompactionDeadline(cursors, compactionWaitMs.unary);
-      for (const piece of piecesOf(layout)) {
+      for (const piece of batchesOf(layout)) {
         yield piece.length === 0 || pieces.write(piece) ? undefined : deadline.or(pieces);
         if (deadline.isPassed) return pieces.abort();
       }
@@ -141,20 +140,43 @@ export class TxnStream {
   }
 
   #layoutOfRange(range: DeferredRange): Layout {
-    const { cursor, kvsBytes } = this.#ranges.get(range)!;
-    const [head, tail] = envelopeOf(revisionHeader(range.headerRevision), cursor);
-    return { segments: [head, cursor, tail], sizeBytes: head.length + kvsBytes + tail.length };
+    const open = this.#ranges.get(range)!;
+    const [head, tail] = envelopeOf(revisionHeader(range.headerRevision), open.cursor);
+    return { segments: [head, open, tail], sizeBytes: head.length + open.kvsBytes + tail.length };
   }
 }
 
 /**
- * Yields the encoded response in order. A piece may be empty, and is valid only until the next `readKvs` call anywhere.
+ * Yields the encoded response in order, as `piecesOf` does. Segments that fit in one slice together are joined, because
+ * each piece costs a turn of the event loop and a system call.
  */
-function* piecesOf({ segments }: Layout): Generator<Uint8Array> {
+function* batchesOf({ segments }: Layout): Generator<Uint8Array> {
+  const batch: Uint8Array[] = [];
+  let bytes = 0;
+  let keys = 0;
   for (const segment of segments) {
-    if (segment instanceof Uint8Array) yield segment;
-    else for (segment.rewind(); !segment.done; ) yield readKvs(segment, slice);
+    bytes += segment instanceof Uint8Array ? segment.length : segment.kvsBytes;
+    keys += segment instanceof Uint8Array ? 0 : Math.max(1, segment.cursor.count);
+    if (bytes <= slice.bytesMax && keys <= slice.keysMax) {
+      batch.push(...copiesOf(segment));
+      continue;
+    }
+
+    yield joined(batch.splice(0));
+    yield* piecesOf(segment);
+    bytes = keys = 0;
   }
+  yield joined(batch);
+}
+
+/** Yields a segment's bytes. A piece may be empty, and is valid only until the next `readKvs` call anywhere. */
+function* piecesOf(segment: Uint8Array | OpenRange): Generator<Uint8Array> {
+  if (segment instanceof Uint8Array) yield segment;
+  else for (segment.cursor.rewind(); !segment.cursor.done; ) yield readKvs(segment.cursor, slice);
+}
+
+function copiesOf(segment: Uint8Array | OpenRange): Uint8Array[] {
+  return Array.from(piecesOf(segment), (piece) => piece.slice());
 }
 
 function layoutOfBytes(bytes: Uint8Array): Layout {
