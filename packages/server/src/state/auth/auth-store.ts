@@ -24,6 +24,8 @@ import { UserPermissions } from "./user-permissions.ts";
  */
 export const rootName = "root";
 
+const surrogateOrAbove = /[\ud800-\uffff]/;
+
 const enabledKey = (): Uint8Array => encodeText("authEnabled");
 const revisionKey = (): Uint8Array => encodeText("authRevision");
 
@@ -39,6 +41,8 @@ export class AuthStore {
   readonly #roles: NamedRecords<authpb.Role>;
   /** A cache of each user's permissions, computed on first use after a change. */
   readonly #permissions = new Map<string, UserPermissions>();
+  /** The stamp of each password hash, which is never modified. Every change checks the stamp of every open watch. */
+  readonly #stamps = new WeakMap<Uint8Array, string>();
   readonly #onChange: (() => void)[] = [];
   #isEnabled = false;
   #revision = 0;
@@ -100,7 +104,10 @@ export class AuthStore {
    * to guess the password.
    */
   passwordStampOf(name: string): string {
-    return sha1Prefix64(this.#users.get(name)?.password ?? emptyBytes).toString(16);
+    const password = this.#users.get(name)?.password ?? emptyBytes;
+    const stamp = this.#stamps.get(password) ?? sha1Prefix64(password).toString(16);
+    this.#stamps.set(password, stamp);
+    return stamp;
   }
 
   role(name: string): Readonly<authpb.Role> | undefined {
@@ -187,7 +194,7 @@ export class AuthStore {
     if (user === undefined) return "userNotFound";
     if (role !== rootName && this.#roles.get(role) === undefined) return "roleNotFound";
     if (user.roles.includes(role)) return undefined;
-    const roles = [...user.roles, role].sort((a, b) => compareBytes(encodeText(a), encodeText(b)));
+    const roles = [...user.roles, role].sort(compareAsUtf8);
     this.#users.put({ ...user, roles });
     return this.#changed();
   }
@@ -272,6 +279,12 @@ export class AuthStore {
     new DataView(bytes.buffer).setBigUint64(0, BigInt(revision));
     this.#backend.put(buckets.auth, revisionKey(), bytes);
   }
+}
+
+/** Compares two names by their UTF-8 bytes. Below the surrogates, that is the order of their UTF-16 code units. */
+function compareAsUtf8(a: string, b: string): number {
+  if (surrogateOrAbove.test(a) && surrogateOrAbove.test(b)) return compareBytes(encodeText(a), encodeText(b));
+  return a < b ? -1 : Number(a > b);
 }
 
 function withoutRole(user: authpb.User, role: string): authpb.User {

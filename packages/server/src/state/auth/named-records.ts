@@ -55,12 +55,14 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
 
   /** Returns the names of all records, sorted bytewise. */
   names(): string[] {
-    return this.all().map(nameOf);
+    return this.all()
+      .sort((a, b) => compareBytes(a.name, b.name))
+      .map(nameOf);
   }
 
-  /** Returns all records, sorted bytewise by name. */
+  /** Returns all records, in no order. */
   all(): T[] {
-    return [...this.#stored.values()].map(({ record }) => record).sort((a, b) => compareBytes(a.name, b.name));
+    return Array.from(this.#stored.values(), ({ record }) => record);
   }
 
   /**
