@@ -51,9 +51,13 @@ export function deleteView(response: DeleteRangeResponse): View {
   };
 }
 
+const hexEscapes = Array.from({ length: 256 }, (_, byte) => `\\x${byte.toString(16).padStart(2, "0")}`);
+
 /** Returns the bytes as `--hex` prints them: `\x61\x62`. */
 export function hexText(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("");
+  let text = "";
+  for (const byte of bytes) text += hexEscapes[byte];
+  return text;
 }
 
 /** Yields a key and its value on separate lines: unchanged, decoded, or with every byte escaped as in `\x61`. */
