@@ -19,10 +19,8 @@ import {
   PinoLogger,
   PromMetrics,
   parseYaml,
-  releaseMemoryByLoad,
   retainNativeLibraries,
   type ServiceState,
-  sizeYoungGenerationByLoad,
   watchDescriptors,
 } from "./adapters/index.ts";
 import {
@@ -197,24 +195,11 @@ function findEtcdctl(): string {
 }
 
 /** Prepares a process that has begun to serve for a long run. */
-function tuneProcess(ports: { clock: NodeClock; log: PinoLogger; memory: ReturnType<typeof openProcessMemory> }): void {
-  const { clock, log } = ports;
+function tuneProcess({ clock, log }: { clock: NodeClock; log: PinoLogger }): void {
   watchDescriptors({ clock, log });
-  fitMemoryToLoad(clock, ports.memory);
   lowerV8ThreadPriority();
   // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
-}
-
-/**
- * Starts to release memory and to resize V8's young generation according to the load. `memory` is undefined with
- * `--memory-limit off`.
- */
-function fitMemoryToLoad(clock: NodeClock, memory: ReturnType<typeof openProcessMemory>): void {
-  if (memory === undefined) return;
-
-  releaseMemoryByLoad({ clock, memory });
-  sizeYoungGenerationByLoad(memory);
 }
 
 /**

@@ -30,6 +30,8 @@ const highHalf = littleEndian ? 1 : 0;
 
 /** A cursor in one input. Its fields are public because the functions below are the server's hottest code. */
 export class Reader {
+  /** Keeps the hidden class alive: see "A warm member stays warm" in ADR 0017. */
+  static readonly specimen = new Reader(new Uint8Array(0));
   readonly buf: Uint8Array;
   pos = 0;
   /** Low and high 32 bits of the last varint read. */

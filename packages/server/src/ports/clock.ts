@@ -15,7 +15,7 @@ export interface Clock {
   wallMs(): number;
   /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */
   isBusy(): boolean;
-  /** Calls `run` once after at least `delayMs`; the returned handle cancels it. */
+  /** Calls `run` once after at least `delayMs`; the returned handle cancels it. A delay of 0 only yields to input. */
   setTimer(delayMs: number, run: () => void): Timer;
   /** Calls `run` once after the current event loop turn has processed all its input. Use it to flush a batch. */
   endOfTurn(run: () => void): void;

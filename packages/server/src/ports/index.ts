@@ -62,7 +62,7 @@ export type {
 } from "./peer-network.ts";
 export { releaseHeader } from "./peer-network.ts";
 export type { AppendCounts, AppendRates, FollowerStats } from "./peer-stats.ts";
-export type { MemoryUse, ProcessMemory } from "./process-memory.ts";
+export type { HeapTuning, MemoryUse, ProcessMemory } from "./process-memory.ts";
 export type { ProfileKind, Profiler } from "./profiler.ts";
 export type { Random } from "./random.ts";
 export type { LocatedRecord, MaybeThreaded, RemoteKvs } from "./remote-kvs.ts";

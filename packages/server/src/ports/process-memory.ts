@@ -30,4 +30,24 @@ export interface ProcessMemory {
   collectYoung?(): void;
   /** Removes the store's pages from resident memory. They stay in the page cache, and later reads map them again. */
   releaseMappedPages(): void;
+  /** Without it, memory is only kept below the limit, and does not follow the load. */
+  readonly tuning?: HeapTuning;
+}
+
+/** Observes and steers the garbage collector of the main thread. No method throws. */
+export interface HeapTuning {
+  /** Returns the CPU time of all threads so far. */
+  cpuMs(): number;
+  /** Returns the content and capacity of the young generation, and its size, which includes the space for survivors. */
+  measureYoung(): { readonly usedBytes: number; readonly capacityBytes: number; readonly sizeBytes: number };
+  /** Calls `listener` shortly after each collection, whoever has started it, until the returned function is called. */
+  watch(listener: (generation: "young" | "all") => void): () => void;
+  allowYoungGrowth(isAllowed: boolean): void;
+  /** Runs one collection of the young generation, which promotes no buffer that is in use for only a moment. */
+  scavenge(): void;
+  /**
+   * Runs a full collection without blocking, and returns free memory to the operating system. It keeps optimized code,
+   * whereas a blocking collection discards all that depends on a class without live instances.
+   */
+  collectInBackground(): Promise<void>;
 }

@@ -18,6 +18,19 @@ const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
 /** A server call with one request and one response. */
 export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
+  /** Keeps the hidden class alive: see "A warm member stays warm" in ADR 0017. */
+  static readonly specimen = new GrpcUnaryCall(
+    {
+      connection: {
+        peerSettings: { initialWindowSize: 0 },
+        limits: { requestDeadlineMs: 0 },
+        nowMs: 0,
+        guard: { wakeAt() {} },
+      },
+    } as never,
+    0,
+    {} as never,
+  );
   message: Uint8Array = noBytes;
   answerBytes = 0;
   observedAs: string | undefined = undefined;

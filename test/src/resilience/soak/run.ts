@@ -26,7 +26,7 @@ const sampleIntervalMs = 5_000;
 /**
  * The default number of rounds per second of each churn workload. The live heap stops growing within ten minutes, but
  * compiled code and fragmentation add memory for at least an hour. A much higher rate makes a member too busy to
- * release memory (`memory-release.ts`), so that its samples swing by more than the tolerance.
+ * release memory (`memory-policy.ts`), so that its samples swing by more than the tolerance.
  */
 const usualRate = 3;
 const maxWals = 2;

@@ -81,3 +81,15 @@ test("work scheduled at the end of a turn runs at the end of the next", async ()
   await settle(clock);
   assert.deepEqual(order, ["first turn", "still first", "second turn"]);
 });
+
+test("a timer without delay fires in the next turn, so that sliced work does not sleep between its slices", async () => {
+  const clock = new NodeClock();
+  let fired = 0;
+  const again = (): unknown => ++fired < 100 && clock.setTimer(0, again);
+
+  clock.setTimer(0, again);
+  for (let turn = 1; turn <= 100; turn++) {
+    await new Promise(setImmediate);
+    assert.equal(fired, turn);
+  }
+});

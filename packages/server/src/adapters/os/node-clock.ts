@@ -59,7 +59,7 @@ export class NodeClock implements Clock {
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
-    return new NodeTimer(delayMs, run);
+    return delayMs > 0 ? new NodeTimer(delayMs, run) : inNextTurn(run);
   }
 
   endOfTurn(run: () => void): void {
@@ -90,6 +90,16 @@ function runAll(batch: readonly (() => void)[], again: (run: () => void) => void
   } finally {
     for (; done < batch.length; done++) again(batch[done]!);
   }
+}
+
+/**
+ * Runs a timer without delay. `setTimeout` would wait a millisecond, which is longer than a slice of background
+ * work.
+ */
+function inNextTurn(run: () => void): Timer {
+  let isCancelled = false;
+  setImmediate(() => isCancelled || run());
+  return { cancel: () => (isCancelled = true) };
 }
 
 class NodeTimer implements Timer {

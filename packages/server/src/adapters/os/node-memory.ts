@@ -1,17 +1,16 @@
 /**
- * Manages the memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to
- * `--memory-limit` by other means: the young generation stops growing at its share of the limit, and `collect` runs
- * before the old generation outgrows the limit.
+ * Measures and releases the memory of this Node process. `features/limits/memory-policy.ts` decides when.
  *
  * Node can neither trim the C heap nor release mapped pages, so the C functions for both are called through koffi,
  * which is loaded on first use. If that fails, or outside Linux, both are left to the operating system.
  */
 import { openSync, readSync } from "node:fs";
 import { totalmem } from "node:os";
+import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { measureMemory, runInNewContext } from "node:vm";
-import type { Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
+import type { HeapTuning, Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
 import { containerMemoryBytes, readOrEmpty } from "./container-limits.ts";
 import { nativeLibrary } from "./native-libraries.ts";
 
@@ -21,8 +20,6 @@ const mebibyte = 1024 * 1024;
  * bin/etcd.
  */
 const youngBytesMax = 96 * mebibyte;
-/** Fraction of the memory limit at which the young generation stops growing. */
-const youngShare = 1 / 16;
 const madviseDontNeed = 4;
 /** Time to wait for V8's background thread to free the buffers that a garbage collection found unreachable. */
 const sweepMs = 100;
@@ -68,16 +65,12 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
   collect(true);
 }
 
-/**
- * Runs a single young-generation collection. Unlike the two of `collectGarbage`, it does not promote a buffer that is
- * in use for only a moment.
- */
+/** Runs one young-generation collection: see `HeapTuning.scavenge`. */
 export function scavenge(): void {
   exposedGc()(true);
 }
 
-/** Returns the content and capacity of V8's young generation, and its size, which includes the space for survivors. */
-export function measureYoungGeneration(): { usedBytes: number; capacityBytes: number; sizeBytes: number } {
+function measureYoung(): ReturnType<HeapTuning["measureYoung"]> {
   const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
   if (space === undefined) return { usedBytes: 0, capacityBytes: 0, sizeBytes: 0 };
 
@@ -95,10 +88,7 @@ export class NodeMemory implements ProcessMemory {
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
-  /** Whether the young generation has reached its share of the memory limit. */
-  #isYoungFull = false;
-  #isYoungGrowthAllowed = true;
-  #youngGrowthFactor = 2;
+  readonly tuning = tuningOf(() => this.#trim());
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
@@ -106,9 +96,7 @@ export class NodeMemory implements ProcessMemory {
 
   measure(): MemoryUse {
     const heap = getHeapStatistics();
-    const young = measureYoungGeneration();
-    const oldBytes = heap.used_heap_size - young.usedBytes;
-    this.#limitYoungGeneration(young.sizeBytes);
+    const oldBytes = heap.used_heap_size - measureYoung().usedBytes;
 
     const status = this.#readStatus();
     return {
@@ -121,39 +109,12 @@ export class NodeMemory implements ProcessMemory {
 
   collect(): void {
     collectGarbage();
-    this.trim();
+    this.#trim();
   }
 
   collectYoung(): void {
     collectGarbage("young");
-    this.trim();
-  }
-
-  /** Collects the young generation if it holds more than `bytesMax`. Does not trim the C heap. */
-  limitYoung(bytesMax: number): void {
-    if (measureYoungGeneration().usedBytes > bytesMax) scavenge();
-  }
-
-  /**
-   * Collects garbage in the background, then trims the C heap. Unlike `collect`, it keeps V8's optimized code: a
-   * blocking collection discards all code that depends on a class without live instances, and throughput is then a
-   * third lower until V8 has compiled it again.
-   */
-  async collectIncrementally(): Promise<void> {
-    // `measureMemory` is Node's only way to start incremental marking. Its "experimental" warning is of no use to an
-    // operator.
-    await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
-    await sleep(sweepMs, undefined, { ref: false });
-    this.trim();
-  }
-
-  /**
-   * Sets whether V8 may enlarge the young generation. Growth also stops once `measure` finds it at its share of the
-   * limit.
-   */
-  allowYoungGrowth(isAllowed: boolean): void {
-    this.#isYoungGrowthAllowed = isAllowed;
-    this.#setYoungGrowthFactor();
+    this.#trim();
   }
 
   releaseMappedPages(): void {
@@ -166,20 +127,8 @@ export class NodeMemory implements ProcessMemory {
   }
 
   /** Returns the free pages of the C heap to the operating system, without a garbage collection. */
-  trim(): void {
+  #trim(): void {
     this.#native("int malloc_trim(size_t pad)")?.(0);
-  }
-
-  #limitYoungGeneration(youngBytes: number): void {
-    const shareBytes = youngShare * this.limitBytes;
-    this.#isYoungFull = shareBytes < youngBytesMax / 2 && youngBytes >= 0.9 * shareBytes;
-    this.#setYoungGrowthFactor();
-  }
-
-  #setYoungGrowthFactor(): void {
-    const factor = this.#isYoungGrowthAllowed && !this.#isYoungFull ? 2 : 1;
-    if (factor !== this.#youngGrowthFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
-    this.#youngGrowthFactor = factor;
   }
 
   #readStatus(): string {
@@ -203,6 +152,41 @@ export class NodeMemory implements ProcessMemory {
     }
     return this.#functions.get(declaration);
   }
+}
+
+function tuningOf(trim: () => void): HeapTuning {
+  let mayGrow = true;
+
+  return {
+    measureYoung,
+    scavenge,
+    cpuMs() {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1000;
+    },
+    watch(listener) {
+      const observer = new PerformanceObserver((list) => {
+        for (const entry of list.getEntries()) {
+          const { kind } = (entry as unknown as { detail: NodeGCPerformanceDetail }).detail;
+          if (kind === constants.NODE_PERFORMANCE_GC_MINOR) listener("young");
+          if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) listener("all");
+        }
+      });
+      observer.observe({ entryTypes: ["gc"] });
+      return () => observer.disconnect();
+    },
+    allowYoungGrowth(isAllowed) {
+      if (isAllowed !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isAllowed ? 2 : 1}`);
+      mayGrow = isAllowed;
+    },
+    async collectInBackground() {
+      // `measureMemory` is Node's only way to start incremental marking. Its "experimental" warning is of no use to an
+      // operator.
+      await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
+      await sleep(sweepMs, undefined, { ref: false });
+      trim();
+    },
+  };
 }
 
 function withoutWarnings<T>(run: () => T): T {

@@ -116,6 +116,8 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
 
 /** A unary call whose response is reported to the observers. */
 export class AdmittedUnary extends AdmittedCall<UnaryCall & MaybeThreaded> implements UnaryCall, MaybeThreaded {
+  /** Keeps the hidden class alive: see "A warm member stays warm" in ADR 0017. */
+  static readonly specimen = new AdmittedUnary({} as never, "read", {} as never);
   get remoteKvs(): RemoteKvs | undefined {
     return this.call.remoteKvs;
   }

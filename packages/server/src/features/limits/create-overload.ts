@@ -1,5 +1,5 @@
 /** Creates the components that protect a member from overload, and declares the scheduler's metrics. */
-import type { MemberCore } from "../../member/index.ts";
+import type { Member } from "../../member/index.ts";
 import { FairScheduler } from "./fair-scheduler.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 
@@ -10,12 +10,15 @@ export interface Overload {
 }
 
 /** Creates the read scheduler and the memory guard of a member. */
-export function createOverload({ local, log, requests }: MemberCore): Overload {
+export function createOverload({ local, log, requests, space }: Member): Overload {
   const { ports } = local;
   const { store, v2 } = local.state;
   const { replicatedLog } = log;
   const { clock, metrics } = ports;
-  const memory = new MemoryGuard(ports);
+  const memory = new MemoryGuard(ports, {
+    freedRevision: () => (store.isCompacting ? undefined : store.compactRevision),
+    fit: (use) => space.fitHistory(use),
+  });
   const scheduler = new FairScheduler({
     clock,
     writeCount: () => store.currentRevision + v2.index,

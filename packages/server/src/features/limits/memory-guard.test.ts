@@ -4,7 +4,7 @@ import { DeleteRangeRequest, PutRequest, RequestOp, services, TxnRequest } from 
 import { Admission, type ClientRequest, isDelay } from "../../member/index.ts";
 import { type HttpRequest, silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
-import { MemoryGuard } from "./memory-guard.ts";
+import { type CompactableHistory, MemoryGuard } from "./memory-guard.ts";
 import { limitPendingWrites, takesUploads } from "./proposal-budget.ts";
 
 const mebibyte = 1024 * 1024;
@@ -13,7 +13,7 @@ const mebibyte = 1024 * 1024;
  * Returns a MemoryGuard for a fake process with a limit of 100 MiB. The test sets the memory usage, in MiB, through
  * `use`.
  */
-function fixture() {
+function fixture(history?: CompactableHistory) {
   const use = { live: 10, garbage: 0, young: 0, mapped: 0, buffers: 0, heapShare: 0, collections: 0 };
   const memory = {
     limitBytes: 100 * mebibyte,
@@ -28,7 +28,7 @@ function fixture() {
     releaseMappedPages: () => void Object.assign(use, { mapped: 0 }),
   };
   const clock = new FakeClock();
-  const guard = new MemoryGuard({ memory, clock, log: silentLogger, metrics: new RecordedMetrics() });
+  const guard = new MemoryGuard({ memory, clock, log: silentLogger, metrics: new RecordedMetrics() }, history);
   guard.start();
   const after = (changes: Partial<typeof use>, ms = 100) => {
     Object.assign(use, changes);
@@ -60,6 +60,19 @@ test("steady memory use does not trigger repeated garbage collections", () => {
   const { use, after } = fixture();
   after({ live: 65 }, 60_000);
   assert.equal(use.collections, 1);
+});
+
+test("the memory that a compaction has freed is collected before it can cause another compaction", () => {
+  let freedRevision = 0;
+  const shown = new Set<number>();
+  const { use, after } = fixture({ freedRevision: () => freedRevision, fit: ({ usedBytes }) => shown.add(usedBytes) });
+  after({ live: 66 });
+
+  shown.clear();
+  freedRevision = 5;
+  after({ live: 61, garbage: 5 }, 5_000);
+
+  assert.deepEqual([[...shown], use.collections], [[61 * mebibyte], 2]);
 });
 
 test("young-generation garbage is freed without a full garbage collection", () => {

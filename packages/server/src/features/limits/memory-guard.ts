@@ -4,59 +4,33 @@
  * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its
  * budget, except for connections: the guard resets streams of those that hold the most.
  *
- * Measurement catches all other memory use. As resident memory grows, the guard releases mapped pages, collects
- * garbage, delays large requests (`high`), and finally delays all requests that need more memory (`critical`). If the
- * pressure persists, waiting is of no use, and they are rejected. Requests that free memory or keep the cluster alive
- * are never delayed or rejected.
+ * Measurement catches all other memory use. The guard owns the one timer for it, and does what `decideMemory` says. As
+ * memory fills up, it delays large requests (`high`), and finally all requests that need more memory (`critical`). If
+ * the pressure persists, waiting is of no use, and they are rejected. Requests that free memory or keep the cluster
+ * alive are never delayed or rejected.
  */
 
 import { etcdError } from "@etcd-ts/proto";
 import type { Delay, MemoryBudgets } from "../../member/index.ts";
-import { highMemoryShare, memoryBudgets } from "../../member/index.ts";
+import { memoryBudgets } from "../../member/index.ts";
 import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../../ports/index.ts";
+import { LoadMeter } from "./load-meter.ts";
+import {
+  decideMemory,
+  growthBytesPerMs,
+  intervalMs,
+  type MemoryAction,
+  type MemoryPressure,
+  memoryPressures,
+  shares,
+} from "./memory-policy.ts";
 import { type Obstacle, WaitQueue } from "./wait-queue.ts";
 
-const mebibyte = 1024 * 1024;
-/**
- * Thresholds for anonymous memory, as fractions of the memory limit: for garbage collection, and for `critical`
- * pressure. `highMemoryShare` is between them. The rest is headroom for code and for bursts between checks.
- */
-const collectShare = 0.6;
-const criticalShare = 0.82;
-/** Resident memory (RSS), as a fraction of the memory limit, above which mapped pages are released. */
-const releaseShare = 0.85;
-/**
- * The memory growth, as a fraction of the memory limit, after which another garbage collection or release of mapped
- * pages is worthwhile.
- */
-const growthShare = 0.05;
-/** A completely full JavaScript heap counts as this fraction of the memory limit when memory pressure is computed. */
-const fullHeapShare = 0.9;
-/** Maximum memory growth, in bytes per millisecond, that is assumed when the next memory check is scheduled. */
-const growthBytesPerMs = 2 * mebibyte;
-const checkMsMin = 10;
-const checkMsMax = 1_000;
-/**
- * The minimum pause between garbage collections under persistent pressure, as a multiple of the last collection's
- * duration.
- */
-const collectRest = 50;
-/**
- * The minimum pause between garbage collections while requests are waiting for memory and the pressure is not yet
- * persistent, as a multiple of the last collection's duration. The pause is at least `urgentCollectMsMin`.
- */
-const urgentCollectRest = 4;
-const urgentCollectMsMin = 100;
 /** The time after which memory pressure counts as persistent, and requests are rejected instead of delayed. */
 const persistentMs = 10_000;
 /** The interval at which a waiting request is tried again. */
 const retryMs = 5;
 const warningIntervalMs = 10_000;
-
-/** How close the process is to its memory limit. */
-export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
-/** A level of pressure, from `memoryPressures`. */
-export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
 
 /**
  * The kinds of request that memory pressure can reject. They are also the label values of the metric that counts
@@ -81,32 +55,47 @@ export interface MemoryGuardParts {
   readonly metrics: Metrics;
 }
 
+/** The history of a store, which takes memory until it is compacted. */
+export interface CompactableHistory {
+  /** Returns the revision up to which the history's memory has been given up; undefined while a compaction runs. */
+  freedRevision(): number | undefined;
+  /** Starts or hurries a compaction if the history does not fit beside the rest of `usedBytes`. */
+  fit(use: { readonly usedBytes: number; readonly limitBytes: number }): void;
+}
+
 /** Measures the memory of the process, and decides which requests to delay or reject. */
 export class MemoryGuard {
   readonly budgets: MemoryBudgets;
   /** The requests that wait for memory or for a rate limit. */
   readonly queue: WaitQueue;
   readonly #parts: MemoryGuardParts;
+  readonly #history: CompactableHistory | undefined;
   readonly #connections: BufferingConnections[] = [];
   readonly #shed: Readonly<Record<ShedKind, Counter>>;
   #pressure: MemoryPressure = memoryPressures.none;
   #anonymousBytes = 0;
   /** Bytes that may have been allocated since the last check. */
   #uncheckedBytes = 0;
-  /** The lowest share of the memory limit that was used since the last garbage collection. */
-  #lowestShare = 0;
-  #mappedFloorBytes = 0;
-  #collectedMs = Number.NEGATIVE_INFINITY;
-  #collectionTookMs = 0;
+  /** The lowest figures since their memory was last freed. */
+  #lowest: MemoryUse = { anonymousBytes: 0, mappedBytes: 0, bufferBytes: 0, heapShare: 0 };
+  #startBufferBytes = 0;
+  /** The end and duration of the last blocking collection. */
+  #blocked = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  /** The history's `freedRevision` at that time. */
+  #collectedRevision: number | undefined;
+  #load: LoadMeter | undefined;
+  #checkMs = intervalMs;
   /** For small and for large requests, the last time at which memory pressure allowed them to start. */
   readonly #roomMs = { small: 0, large: 0 };
   #warnAtMs = 0;
   #isChecking = false;
   #timer: Timer | undefined;
+  #unwatch: (() => void) | undefined;
 
-  constructor(parts: MemoryGuardParts) {
+  constructor(parts: MemoryGuardParts, history?: CompactableHistory) {
     const { memory, metrics } = parts;
     this.#parts = parts;
+    this.#history = history;
     this.budgets = memoryBudgets(memory?.limitBytes);
     this.queue = new WaitQueue(parts.clock, this.budgets.waitingBytes);
     this.#roomMs.small = this.#roomMs.large = parts.clock.nowMs();
@@ -126,18 +115,24 @@ export class MemoryGuard {
     return { limitBytes: this.#parts.memory?.limitBytes, usedBytes: this.#anonymousBytes, pressure: this.#pressure };
   }
 
-  /** Starts the periodic memory checks, which are more frequent near the limit. */
+  /** Starts the memory checks: after each collection, and periodically, the more often the nearer the limit is. */
   start(): void {
     const { memory, clock } = this.#parts;
     if (memory === undefined) return;
-    this.#check(memory);
-    const headroomBytes = collectShare * memory.limitBytes - this.#anonymousBytes;
-    const delayMs = Math.min(checkMsMax, Math.max(checkMsMin, headroomBytes / growthBytesPerMs));
-    this.#timer = clock.setTimer(delayMs, () => this.start());
+
+    this.#lowest = memory.measure();
+    this.#startBufferBytes = this.#lowest.bufferBytes;
+    this.#load = memory.tuning && new LoadMeter(memory.tuning, clock);
+    this.#unwatch = memory.tuning?.watch((generation) => {
+      this.#load!.collected(generation);
+      this.#check(memory);
+    });
+    this.#tick(memory);
   }
 
   stop(): void {
     this.#timer?.cancel();
+    this.#unwatch?.();
     this.queue.stop();
   }
 
@@ -188,7 +183,7 @@ export class MemoryGuard {
   allocated(bytes: number): void {
     const { memory } = this.#parts;
     this.#uncheckedBytes += bytes;
-    if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
+    if (memory !== undefined && this.#uncheckedBytes > shares.growth * memory.limitBytes) this.#check(memory);
   }
 
   /**
@@ -220,28 +215,55 @@ export class MemoryGuard {
     );
   }
 
+  #tick(memory: ProcessMemory): void {
+    this.#check(memory);
+    // The memory that a compaction has freed still counts until it is collected, and must not cause another.
+    if (!this.#hasCompacted) this.#history?.fit({ usedBytes: this.#anonymousBytes, limitBytes: memory.limitBytes });
+    this.#timer = this.#parts.clock.setTimer(this.#checkMs, () => this.#tick(memory));
+  }
+
+  get #hasCompacted(): boolean {
+    const revision = this.#history?.freedRevision();
+    return revision !== undefined && revision !== this.#collectedRevision;
+  }
+
   #check(memory: ProcessMemory): void {
     if (this.#isChecking) return;
     this.#isChecking = true;
     this.#uncheckedBytes = 0;
     for (const size of ["small", "large"] as const)
       if (this.hasRoomFor(size)) this.#roomMs[size] = this.#parts.clock.nowMs();
-    let use = memory.measure();
+
+    const use = memory.measure();
     this.#shedConnections(use);
-    if (memory.collectYoung !== undefined && this.#hasGrown(shareOf(use, memory))) {
-      // Try a young-generation collection first: most garbage is the buffers of requests that have just ended, and a
-      // full collection takes many times as long.
-      memory.collectYoung();
-      use = memory.measure();
-    }
-    if (this.#isCollectionDue(shareOf(use, memory))) use = this.#collect(memory);
-    this.#releaseMappedPages(use, memory);
-    const share = shareOf(use, memory);
-    this.#lowestShare = Math.min(this.#lowestShare, share);
-    this.#anonymousBytes = use.anonymousBytes;
-    if (share >= criticalShare) this.#pressure = memoryPressures.critical;
-    else this.#pressure = share >= highMemoryShare ? memoryPressures.high : memoryPressures.none;
+    this.#follow(memory, use, []);
     this.#isChecking = false;
+  }
+
+  /** Takes the actions that are due, and decides again after each. */
+  #follow(memory: ProcessMemory, use: MemoryUse, taken: readonly MemoryAction[]): void {
+    this.#lowest = lowestOf(this.#lowest, use);
+    const plan = decideMemory({
+      limitBytes: memory.limitBytes,
+      use,
+      lowest: this.#lowest,
+      startBufferBytes: this.#startBufferBytes,
+      sinceBlockedMs: this.#parts.clock.nowMs() - this.#blocked.endMs,
+      blockedMs: this.#blocked.tookMs,
+      hasCompacted: this.#hasCompacted,
+      isRejecting: this.rejects("large"),
+      load: this.#load?.measure(),
+      taken,
+    });
+
+    if (plan.action !== undefined) {
+      this.#take(plan.action, memory);
+      return this.#follow(memory, memory.measure(), [...taken, plan.action]);
+    }
+    memory.tuning?.allowYoungGrowth(plan.mayGrowYoung);
+    this.#anonymousBytes = use.anonymousBytes;
+    this.#pressure = plan.pressure;
+    this.#checkMs = plan.checkMs;
   }
 
   #shedConnections({ bufferBytes }: MemoryUse): void {
@@ -258,46 +280,42 @@ export class MemoryGuard {
     }
   }
 
-  #hasGrown(share: number): boolean {
-    return share >= Math.max(collectShare, this.#lowestShare + growthShare);
-  }
-
-  #isCollectionDue(share: number): boolean {
-    if (this.#hasGrown(share)) return true;
-    if (share < highMemoryShare) return false;
-    // Collect periodically under pressure, even without growth: delayed requests allocate nothing, so only a collection
-    // can show that the pressure is over.
-    const pauseMs = this.rejects("large")
-      ? Math.max(checkMsMax, collectRest * this.#collectionTookMs)
-      : Math.max(urgentCollectMsMin, urgentCollectRest * this.#collectionTookMs);
-    return this.#parts.clock.nowMs() >= this.#collectedMs + pauseMs;
-  }
-
-  #collect(memory: ProcessMemory): MemoryUse {
+  #take(action: MemoryAction, memory: ProcessMemory): void {
     const { clock } = this.#parts;
     const startedMs = clock.nowMs();
-    memory.collect();
-    this.#collectedMs = clock.nowMs();
-    this.#collectionTookMs = this.#collectedMs - startedMs;
-    const use = memory.measure();
-    this.#lowestShare = shareOf(use, memory);
-    return use;
-  }
+    const forgetLowest = () => {
+      this.#lowest = { ...memory.measure(), mappedBytes: this.#lowest.mappedBytes };
+    };
 
-  #releaseMappedPages({ anonymousBytes, mappedBytes }: MemoryUse, memory: ProcessMemory): void {
-    const { limitBytes } = memory;
-    this.#mappedFloorBytes = Math.min(this.#mappedFloorBytes, mappedBytes);
-    if (anonymousBytes + mappedBytes < releaseShare * limitBytes) return;
-    if (mappedBytes < this.#mappedFloorBytes + (growthShare / 2) * limitBytes) return;
-    memory.releaseMappedPages();
-    this.#mappedFloorBytes = memory.measure().mappedBytes;
+    switch (action) {
+      case "collectYoung":
+        return memory.collectYoung?.();
+      case "scavenge":
+        return memory.tuning!.scavenge();
+      case "releaseMappedPages":
+        memory.releaseMappedPages();
+        this.#lowest = { ...this.#lowest, mappedBytes: memory.measure().mappedBytes };
+        return;
+      case "collect":
+        memory.collect();
+        this.#blocked = { endMs: clock.nowMs(), tookMs: clock.nowMs() - startedMs };
+        this.#collectedRevision = this.#history?.freedRevision();
+        return forgetLowest();
+      case "collectInBackground":
+        this.#load!.isCollecting = true;
+        void memory.tuning!.collectInBackground().then(() => {
+          this.#load!.isCollecting = false;
+          forgetLowest();
+        });
+    }
   }
 }
 
-/**
- * Returns the fraction in use of the process's memory limit, or that of the heap limit times `fullHeapShare`, whichever
- * is higher.
- */
-function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
-  return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
+function lowestOf(a: MemoryUse, b: MemoryUse): MemoryUse {
+  return {
+    anonymousBytes: Math.min(a.anonymousBytes, b.anonymousBytes),
+    mappedBytes: Math.min(a.mappedBytes, b.mappedBytes),
+    bufferBytes: Math.min(a.bufferBytes, b.bufferBytes),
+    heapShare: Math.min(a.heapShare, b.heapShare),
+  };
 }

@@ -1,7 +1,8 @@
 /** Explains a shortage of memory to `etcdctl doctor`: whether history or clients cause it, and what to do. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { highMemoryShare } from "../../member/index.ts";
-import { type MemoryGuard, memoryPressures } from "./memory-guard.ts";
+import type { MemoryGuard } from "./memory-guard.ts";
+import { memoryPressures } from "./memory-policy.ts";
 
 /** The fraction of the memory limit below which history is never named as the cause. */
 const historyShareMin = 0.1;

@@ -122,18 +122,18 @@ test("short-lived keys stay below the memory threshold, and other memory use cau
     compactionSleepMs: 1,
   });
   let otherBytes = 400_000;
-  let heldBytes = 0;
-  const measure = () => {
-    heldBytes = Math.max(heldBytes, leader.store.sizes.historyMemoryBytes);
-    return { anonymousBytes: otherBytes + heldBytes };
+  const usedBytes = () => otherBytes + leader.store.sizes.historyMemoryBytes;
+  const fitEvery10Ms = () => {
+    leader.space.fitHistory({ usedBytes: usedBytes(), limitBytes: 1_000_000 });
+    leader.ports.clock.setTimer(10, fitEvery10Ms);
   };
-  Object.assign(leader.local.ports, { memory: { limitBytes: 1_000_000, measure, collect: () => (heldBytes = 0) } });
+  fitEvery10Ms();
 
   for (let i = 0; i < 200; i++) {
     const key = String(i).padEnd(2_000);
     await put(key, 0);
     await remove(key);
-    assert.ok(measure().anonymousBytes < 720_000);
+    assert.ok(usedBytes() < 720_000);
   }
   await pass(2);
   assert.ok(leader.store.sizes.historyMemoryBytes > 150_000);

@@ -30,8 +30,6 @@ export class EarlyCompaction {
   #notBeforeMs = 0;
   /** The store's revision when a search last found nothing to free. */
   #exhaustedRevision = 0;
-  /** The compacted revision at the last garbage collection. */
-  #collectedRevision = -1;
 
   constructor(core: MemberCore) {
     this.#core = core;
@@ -64,23 +62,12 @@ export class EarlyCompaction {
   }
 
   /** Starts or hurries a compaction if memory is short. */
-  checkMemory(): void {
-    const { memory } = this.#core.local.ports;
-    const { store } = this.#core.state;
-    if (memory === undefined) return;
-
-    const { limitBytes } = memory;
-    const historyBytes = store.sizes.historyMemoryBytes;
-    if (historyBytes < marks.memory.negligible * limitBytes) return;
-
-    const usedBytes = memory.measure().anonymousBytes;
+  fit({ usedBytes, limitBytes }: Pick<ResourceUse, "usedBytes" | "limitBytes">): void {
     if (usedBytes < marks.memory.start * limitBytes) return;
 
-    // The memory that a compaction has freed still counts until it is collected. The next check measures again.
-    if (!store.isCompacting && this.#collectedRevision !== store.compactRevision) {
-      this.#collectedRevision = store.compactRevision;
-      return memory.collect();
-    }
+    const { store } = this.#core.state;
+    const historyBytes = store.sizes.historyMemoryBytes;
+    if (historyBytes < marks.memory.negligible * limitBytes) return;
     if (store.isCompacting) return void store.hurryCompaction();
 
     const use = { resource: "memory", limitBytes, usedBytes, historyBytes } as const;

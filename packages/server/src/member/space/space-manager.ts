@@ -13,6 +13,7 @@ import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
 import { CompactionGrace } from "./compaction-grace.ts";
 import { EarlyCompaction, limitFlags } from "./early-compaction.ts";
+import type { ResourceUse } from "./history-excess.ts";
 import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
 import { decideSpace, type SpaceCause, type SpaceDecision, type SpaceFigures } from "./space-policy.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
@@ -139,15 +140,19 @@ export class SpaceManager {
   }
 
   tick(): void {
-    const { lifetime, options } = this.#core.local;
-    if (lifetime.isOver) return;
+    if (this.#core.local.lifetime.isOver) return;
 
     // The WAL frees hundreds of megabytes at once, so a figure that is a second old could end a download for nothing.
     const figures = this.#measure();
     if (figures.pinnedBytes > 0) void this.#meter.pollDisk(decideSpace(figures).neededDiskBytes);
 
     this.#decide(figures);
-    if (options.earlyCompaction === true) this.#early.checkMemory();
+  }
+
+  /** With `--early-compaction`, starts or hurries a compaction if memory is short. */
+  fitHistory(memory: Pick<ResourceUse, "usedBytes" | "limitBytes">): void {
+    const { lifetime, options } = this.#core.local;
+    if (options.earlyCompaction === true && !lifetime.isOver) this.#early.fit(memory);
   }
 
   stop(): void {

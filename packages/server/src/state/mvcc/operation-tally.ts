@@ -6,6 +6,8 @@ import type { StoreMetrics } from "./metrics.ts";
 
 /** Counts the operations of one transaction or read, and adds the counts to the metrics when `end` is called. */
 export class OperationTally {
+  /** Keeps the hidden class alive: see "A warm member stays warm" in ADR 0017. */
+  static readonly specimen = new OperationTally({} as never);
   readonly #metrics: StoreMetrics;
   #ranges = 0;
   #puts = 0;

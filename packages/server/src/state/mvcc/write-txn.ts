@@ -52,6 +52,8 @@ export interface WriteParts {
 
 /** An open write transaction. No other code may change the store before `end`. */
 export class WriteTxn {
+  /** Keeps the hidden class alive: see "A warm member stays warm" in ADR 0017. */
+  static readonly specimen = new WriteTxn({} as never);
   readonly #parts: WriteParts;
   readonly #events: StoredEvent[] = [];
   #changeCount = 0;

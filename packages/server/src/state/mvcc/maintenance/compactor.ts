@@ -55,8 +55,8 @@ export interface CompactionThrottle {
  */
 const sliceWork = 500;
 /**
- * Maximum delay before a compaction's first batch, and between checks while it waits for readers or the disk. In these
- * cases it caps `pauseMs`, which may be hours.
+ * The delay between checks while a compaction waits for readers or the disk. Before the first batch, it caps `pauseMs`,
+ * which may be hours.
  */
 const waitMsMax = 10;
 /**
@@ -269,7 +269,7 @@ export class Compactor {
     const job = this.#job;
     if (pins.anyBelow(job.revision)) {
       pins.reportWait(job.revision, clock.nowMs() - job.startedMs);
-      return this.#beginBatch();
+      return this.#beginBatch(waitMsMax);
     }
 
     if (job.from !== undefined) return this.#compactIndex(job, job.from);
