@@ -41,6 +41,8 @@ const settleMs = 5500;
 /** The keys and values that fill the store. */
 export interface Data {
   readonly keys: number;
+  /** How many times the fill writes each key. */
+  readonly versions: number;
   /** The number of puts per request. Several puts are sent as one transaction. */
   readonly batch: number;
   /** Returns the value for the key with number `n`. */
@@ -83,7 +85,7 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
     observe(run.store, {
       name: "fill",
       hasPuts: true,
-      run: async () => `${await putKeys(run, run.data.keys)}, ${await sizeOf(run)}`,
+      run: async () => `${await putKeys(run, run.data.keys * run.data.versions)}, ${await sizeOf(run)}`,
     }),
   page: (run) => observe(run.store, { name: "page", hasPuts: true, run: () => readPages(run) }),
   hash: ({ store }) =>
