@@ -37,7 +37,12 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip
   // them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-  const data = { keys, versions: numberOption(options, "versions", 1), batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
+  const data = {
+    keys,
+    versions: numberOption(options, "versions", 1),
+    batch: numberOption(options, "batch", 1),
+    valueOf: valuesOf(kind),
+  };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);
 
   const store = await startLargeStore(members, { binary, parentDir: textOption(options, "dir", tmpdir()) });

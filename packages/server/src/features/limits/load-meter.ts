@@ -4,6 +4,8 @@ import { intervalMs, type LoadFigures } from "./memory-policy.ts";
 
 /** The share of one core from which a process is busy. Three saturated members on two cores get less than half each. */
 const busyShareMin = 0.25;
+/** The time in which a new process runs no collection in the background, while V8's threads compile its code. */
+const warmUpMs = 3_000;
 
 /** Keeps the CPU time and the collections of the last interval. */
 export class LoadMeter {
@@ -20,14 +22,14 @@ export class LoadMeter {
   constructor(heap: HeapTuning, clock: Clock) {
     this.#heap = heap;
     this.#clock = clock;
-    this.#collectedMs = clock.nowMs();
-    this.#interval = { startMs: this.#collectedMs, cpuMs: heap.cpuMs(), isFirst: true };
+    this.#collectedMs = clock.nowMs() + warmUpMs;
+    this.#interval = { startMs: clock.nowMs(), cpuMs: heap.cpuMs(), isFirst: true };
   }
 
   /** Notes a garbage collection that has just ended. */
   collected(generation: "young" | "all"): void {
     const atMs = this.#clock.nowMs();
-    if (generation === "all") this.#collectedMs = atMs;
+    if (generation === "all") this.#collectedMs = Math.max(this.#collectedMs, atMs);
     else this.#fills.push({ atMs, capacityBytes: this.#heap.measureYoung().capacityBytes });
   }
 

@@ -251,6 +251,7 @@ export class MemoryGuard {
       sinceBlockedMs: this.#parts.clock.nowMs() - this.#blocked.endMs,
       blockedMs: this.#blocked.tookMs,
       hasCompacted: this.#hasCompacted,
+      isCompacting: this.#history !== undefined && this.#history.freedRevision() === undefined,
       isRejecting: this.rejects("large"),
       load: this.#load?.measure(),
       taken,

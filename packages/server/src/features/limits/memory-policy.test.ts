@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type HeapTuning, silentLogger } from "../../ports/index.ts";
 import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
-import { MemoryGuard } from "./memory-guard.ts";
+import { type CompactableHistory, MemoryGuard } from "./memory-guard.ts";
 
 const mebibyte = 1024 * 1024;
 
 /** Sizes are in MiB, and `load` is a fraction of a core. */
 const quiet = { anonymous: 60, buffers: 0, youngUsed: 0, youngCapacity: 4, load: 0 };
 
-function fixture(limitBytes = 2 ** 40) {
+function fixture(limitBytes = 2 ** 40, history?: CompactableHistory) {
   const clock = new FakeClock();
   const state = { ...quiet };
   const seen = { collections: 0, scavenges: 0, mayGrow: true };
@@ -45,7 +45,7 @@ function fixture(limitBytes = 2 ** 40) {
     heapShare: 0,
   });
   const memory = { limitBytes, measure, collect() {}, releaseMappedPages() {}, tuning };
-  const guard = new MemoryGuard({ memory, clock, log: silentLogger, metrics: new RecordedMetrics() });
+  const guard = new MemoryGuard({ memory, clock, log: silentLogger, metrics: new RecordedMetrics() }, history);
   guard.start();
 
   /** Lets `count` steps pass. V8 itself ends each with a collection of `generation`, if that is given. */
@@ -77,15 +77,17 @@ test("a process that is not busy collects after each growth of 8 MiB, for at mos
 test("a busy process collects only when its buffers have grown by 8 MiB, and the larger it is, the more rarely", async () => {
   const { collectionsAfter } = fixture();
   const busy = (buffers: number) => collectionsAfter({ anonymous: 250, load: 1, buffers });
+  await collectionsAfter({}, 3);
 
   assert.deepEqual([await busy(0), await busy(0), await busy(7), await busy(8)], [0, 0, 0, 1]);
   assert.deepEqual([await busy(60), await busy(5), await busy(12), await busy(13)], [1, 1, 1, 2]);
 });
 
-test("a busy process whose caches hold many buffers lets more pile up", async () => {
+test("a busy process whose caches hold many buffers lets more pile up, and collects none in its first 3 s", async () => {
   const { collectionsAfter } = fixture();
   const busy = (buffers: number) => collectionsAfter({ load: 1, buffers });
 
+  assert.deepEqual([await busy(50), await busy(50), await busy(50)], [0, 0, 0]);
   assert.deepEqual([await busy(50), await busy(99), await busy(100)], [1, 1, 2]);
 });
 
@@ -123,6 +125,12 @@ test("the young generation stops growing at its share of the limit", async () =>
 
   assert.equal((await run({ youngCapacity: 4 }, 100, 20, "young")).mayGrow, true);
   assert.equal((await run({ youngCapacity: 8 }, 100, 20, "young")).mayGrow, false);
+});
+
+test("a compaction does not let the young generation grow", async () => {
+  const { run } = fixture(2 ** 40, { freedRevision: () => undefined, fit() {} });
+
+  assert.equal((await run({}, 100, 20, "young")).mayGrow, false);
 });
 
 test("a burst of requests is not delayed by a collection before the load is known", async () => {

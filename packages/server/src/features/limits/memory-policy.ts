@@ -48,7 +48,7 @@ export interface LoadFigures {
   readonly sinceBusyMs: number;
   /** Whether an interval has just ended without that. In between, a burst of requests may have begun. */
   readonly isCalm: boolean;
-  /** The time since the last full collection, whoever started it; 0 while one runs in the background. */
+  /** The time since the last full collection, whoever started it; at most 0 during one, or during the warm-up. */
   readonly sinceCollectionMs: number;
   /** How many times the allocations of the last interval would fill the young generation at its present size. */
   readonly youngFillCount: number;
@@ -69,6 +69,7 @@ export interface MemoryFigures {
   readonly blockedMs: number;
   /** Whether a compaction has freed memory since then. */
   readonly hasCompacted: boolean;
+  readonly isCompacting: boolean;
   /** Whether the pressure has lasted so long that requests are rejected instead of delayed. */
   readonly isRejecting: boolean;
   /** Undefined until the process has run for one interval. */
@@ -113,9 +114,7 @@ export function decideMemory(figures: MemoryFigures): MemoryPlan {
   return {
     action: due.find(([action, isDue]) => isDue && !taken.includes(action))?.[0],
     pressure: pressureAt(share),
-    // V8 would double the young generation under any steady load. That saves time only while collections are so
-    // frequent that most of a write's objects survive two of them.
-    mayGrowYoung: load === undefined || (load.youngFillCount >= 16 && load.youngSizeBytes < shares.young * limitBytes),
+    mayGrowYoung: load === undefined || isWorthGrowing(figures, load),
     checkMs: Math.min(intervalMs, Math.max(10, headroomMs)),
   };
 }
@@ -160,4 +159,13 @@ function isWorthCollecting(
   if (use.bufferBytes - lowest.bufferBytes >= garbageBytesMin) return true;
 
   return isCalm && use.anonymousBytes - lowest.anonymousBytes >= growthBytesMin;
+}
+
+/**
+ * Returns whether the young generation may grow. V8 would double it under any steady load, but that saves time only
+ * while collections are so frequent that most of a write's objects survive two of them. A compaction causes as many,
+ * and would leave a quiet member larger for nothing.
+ */
+function isWorthGrowing({ isCompacting, limitBytes }: MemoryFigures, load: LoadFigures): boolean {
+  return !isCompacting && load.youngFillCount >= 16 && load.youngSizeBytes < shares.young * limitBytes;
 }
