@@ -33,6 +33,7 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
   );
   const options = { rows: tree.rows, rowPx, viewPx, scrollPx };
   const { heightPx, from, to, topPx } = rowWindow(options);
+  const drawnRows = tree.look(from, to);
   const release = useRowOf(tree, chosen, (row) => {
     setActive(row);
     if (scrollTo(row, options) === scrollPx) return;
@@ -69,13 +70,14 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
       onKeyDown={onKeyDown}
       onClick={({ target }) => {
         const drawn = target instanceof Element ? target.closest("[data-row]") : null;
-        const at = Number(drawn?.getAttribute("data-row") ?? -1);
-        for (const row of tree.look(at, at + 1)) act(row);
+        // The tree may have changed since this frame was drawn, and a click means what the user saw.
+        const row = drawnRows[Number(drawn?.getAttribute("data-row") ?? -1) - from];
+        if (row !== undefined) act(row);
       }}
     >
       <div class="rows" role="presentation" style={{ height: `${heightPx}px` }}>
         <div role="presentation" style={{ transform: `translateY(${topPx}px)` }}>
-          {tree.look(from, to).map((row) => (
+          {drawnRows.map((row) => (
             <Row key={row.row} row={row} isActive={row.row === active} isChosen={isChosen(row, chosen)} />
           ))}
         </div>

@@ -35,7 +35,8 @@ export const currentScenarios = [
     await page.getByRole("treeitem", { name: "k" }).waitFor();
     await page.context().setOffline(true);
     await poll(page, page.locator(".view.stale"));
-    for (const name of ["dir/", "k"]) await page.getByRole("treeitem", { name }).first().dispatchEvent("click");
+    // Both clicks fall into one frame, in which the opened folder has not yet moved the key's row on the screen.
+    await page.evaluate(`for (const row of document.querySelectorAll("[role=treeitem]")) row.click()`);
     await page.getByRole("region", { name: "Key k" }).getByText("unreachable").waitFor();
 
     await page.context().setOffline(false);
