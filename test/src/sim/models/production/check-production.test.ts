@@ -7,6 +7,11 @@ test("an old image raises the revision after production has left a clone's timel
   assert.equal(search([...restored, "image3 1", "write 1", "expire 0"], 2).breach, undefined);
 });
 
+test("a late restore beside a pending promotion loses only the write that its command gave up", () => {
+  const pending = [...setUps["a restore that starts later"]!, "start 0", "promote 1", "stop 1", "stop 0"];
+  assert.equal(search(pending, 2).breach, undefined);
+});
+
 for (const [name, setUp] of Object.entries(setUps))
   test(`the production record keeps its promises for three events after ${name}`, () => {
     const { breach, transitions } = search(setUp, 3);

@@ -193,6 +193,11 @@ function startOn(world: World, at: number, disk: Disk): boolean {
     );
     world.owed = world.owed.filter((write) => disk.site !== at || disk.givenUp?.includes(write) !== true);
   }
+  // A promotion that is still pending has no record, so a late start at the old site may replace the old primary. Its
+  // command has given up these writes.
+  const isAtDefault = uploadOf(world, at, defaultOf(archiveAt(world, at)))?.site === at;
+  if (data !== undefined && at !== world.production && world.hasMistake && isAtDefault && disk.site === at)
+    world.owed = world.owed.filter((write) => has(disk, [write]) || disk.givenUp?.includes(write) !== true);
   if (data !== undefined) return serve(world, at, movedTo === data.movedTo ? data : { ...data, movedTo });
 
   const isCurrent =
