@@ -14,6 +14,7 @@ function fixture(limitBytes = 2 ** 40, history?: CompactableHistory) {
   const clock = new FakeClock();
   const state = { ...quiet };
   const seen = { collections: 0, scavenges: 0, mayGrow: true };
+  const measured = { count: 0 };
   let cpuMs = 0;
   let report: Parameters<HeapTuning["watch"]>[0] | undefined;
 
@@ -38,12 +39,15 @@ function fixture(limitBytes = 2 ** 40, history?: CompactableHistory) {
       report?.("all");
     },
   };
-  const measure = () => ({
-    anonymousBytes: state.anonymous * mebibyte,
-    bufferBytes: state.buffers * mebibyte,
-    mappedBytes: 0,
-    heapShare: 0,
-  });
+  const measure = () => {
+    measured.count++;
+    return {
+      anonymousBytes: state.anonymous * mebibyte,
+      bufferBytes: state.buffers * mebibyte,
+      mappedBytes: 0,
+      heapShare: 0,
+    };
+  };
   const memory = { limitBytes, measure, collect() {}, releaseMappedPages() {}, tuning };
   const guard = new MemoryGuard({ memory, clock, log: silentLogger, metrics: new RecordedMetrics() }, history);
   guard.start();
@@ -61,7 +65,7 @@ function fixture(limitBytes = 2 ** 40, history?: CompactableHistory) {
     return { ...seen };
   };
   const collectionsAfter = async (...args: Parameters<typeof run>) => (await run(...args)).collections;
-  return { guard, run, collectionsAfter };
+  return { guard, run, collectionsAfter, measured };
 }
 
 test("a process that is not busy collects after each growth of 8 MiB, for at most 1 % of its time", async () => {
@@ -146,4 +150,17 @@ test("a stopped guard collects no more", async () => {
   guard.stop();
 
   assert.equal(await collectionsAfter({ anonymous: 200 }, 60, 1000, "young"), 0);
+});
+
+test("a process that rejects requests and is not busy checks its memory seldom, so that V8 shrinks the heap", async () => {
+  const { run, measured } = fixture(128 * mebibyte);
+  const checksInSecond = async (load: number) => {
+    await run({ anonymous: 100, load }, 15);
+    measured.count = 0;
+    await run({});
+    return measured.count;
+  };
+
+  assert.ok((await checksInSecond(1)) >= 100);
+  assert.ok((await checksInSecond(0)) < 20);
 });

@@ -111,11 +111,14 @@ export function decideMemory(figures: MemoryFigures): MemoryPlan {
   ];
 
   const headroomMs = (shares.collect * limitBytes - use.anonymousBytes) / growthBytesPerMs;
+  // V8 shrinks the young generation only while the process allocates less than 1 MB a second, which frequent checks
+  // would alone prevent.
+  const checkMsMin = figures.isRejecting && load !== undefined && load.sinceBusyMs > 0 ? 100 : 10;
   return {
     action: due.find(([action, isDue]) => isDue && !taken.includes(action))?.[0],
     pressure: pressureAt(share),
     mayGrowYoung: load === undefined || isWorthGrowing(figures, load),
-    checkMs: Math.min(intervalMs, Math.max(10, headroomMs)),
+    checkMs: Math.min(intervalMs, Math.max(checkMsMin, headroomMs)),
   };
 }
 
