@@ -6,7 +6,7 @@ phases=(
   # Lint reads the whole tree, so it must not meet the temporary files of another stage.
   "1 test lint"
   # These have only generous timeouts.
-  "2 installed deploy site faults traces"
+  "2 installed deploy musl site faults traces"
   # These have real-time deadlines and keep the cores busy, so each has the machine to itself.
   "1 integration node-lts upgrade journal dashboard crash abuse"
   # These have real-time deadlines, but mostly wait. The simulation has no deadline, and gets the CPU time that they leave.
@@ -29,6 +29,7 @@ declare -A needs=(
   [integration]="curl etcd etcdctl kube-apiserver kubectl logrotate nghttp openssl python3-grpc strace"
   [journal]="curl etcd etcdctl kube-apiserver openssl pgbouncer postgresql"
   [kubelet]="cni-plugins conntrack containerd coredns curl etcd etcdctl helm ip iptables kubectl kubelet openssl runc"
+  [musl]="etcd"
   [node-lts]="curl etcdctl node-lts openssl"
   [self-management]="openssl"
   [simulation]="cc spin"
@@ -134,6 +135,10 @@ stage_dashboard() {
 
 stage_site() {
   step downloading_suite site
+}
+
+stage_musl() {
+  step downloading_suite systems --sample
 }
 
 stage_installed() {

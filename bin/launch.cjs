@@ -1,6 +1,7 @@
 // Runs a command from its bundle in `dist/`, an ordinary CommonJS module. There is no compile cache unless
 // NODE_COMPILE_CACHE enables Node's own: see docs/adr/0011-no-compile-cache.md.
 require("./signals.cjs");
+require("./check-node.cjs");
 
 const { existsSync, writeFileSync } = require("node:fs");
 const { basename, join } = require("node:path");
@@ -10,8 +11,6 @@ const { basename, join } = require("node:path");
  * the `settled` event on `process`. Other options go to the command's `main`.
  */
 module.exports = function launch(name, { isShortLived = false, ...options } = {}) {
-  require("./check-system.cjs")({ isServer: name === "etcd" });
-
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
   if (!existsSync(bundle)) {
     console.error(`${name} is not built yet: run \`npm start\` or \`npm test\` once in this folder`);

@@ -5,12 +5,14 @@
 //
 // On a terminal without log flags, it prints a summary and writes the logs to files. Otherwise it prints each member's
 // command line, and its log lines prefixed with its name.
+
 import { spawn } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { describeBuild, root } from "./setup.mjs";
+import nodeOptions from "../bin/node-options.cjs";
+import { describeBuild, isWindows, root } from "./setup.mjs";
 
 const ports = (process.env.CLUSTER_PORTS ?? "2379,2380,22379,22380,32379,32380").split(",");
 const members = ["m1", "m2", "m3"].map((name, i) => ({ name, client: ports[2 * i], peer: ports[2 * i + 1] }));
@@ -53,8 +55,9 @@ let stopping = false;
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.on(signal, () => {
     stopping = true;
-    // The members take several SIGINTs in quick succession, as one Ctrl-C causes them, for one.
-    for (const child of running) child.kill(signal);
+    // The members take several SIGINTs in quick succession, as one Ctrl-C causes them, for one. On Windows,
+    // they get it from the console, and `kill` would end them at once.
+    for (const child of isWindows ? [] : running) child.kill(signal);
   });
 }
 
@@ -116,7 +119,7 @@ function start({ name, client, peer }) {
   const shown = flags.map((word) => word.replace(/postgres(ql)?:\/\/.*/s, "URL"));
   if (!greets) console.log(`${name}: ${[binary, ...shown].join(" ")}`);
 
-  const child = spawn(binary, flags, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(process.execPath, [...nodeOptions, binary, ...flags], { stdio: ["ignore", "pipe", "pipe"] });
   for (const stream of [child.stdout, child.stderr]) {
     createInterface({ input: stream }).on("line", (line) => report({ name, pid: child.pid }, line));
   }

@@ -117,6 +117,7 @@ export const programs = {
       main(args, { root, testFiles: mutantTests() }),
     ),
     platforms: compiled("test/dist/deployment/platforms/run.js"),
+    systems: compiled("test/dist/deployment/systems/run.js"),
     properties: script("properties.mjs"),
     restores: compiled("test/dist/resilience/restores/run.js"),
     seeds: compiled("test/dist/compatibility/seeds/run.js"),

@@ -10,6 +10,9 @@ import { buildPage } from "./bundling/page.mjs";
 /** The root of the repository. */
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
+/** Whether npm is a batch file here, and a signal cannot be sent. */
+export const isWindows = process.platform === "win32";
+
 /** The path of the TypeScript compiler, which is missing after `npm ci --omit=dev`. */
 export const compiler = join(root, "node_modules/typescript-native/bin/tsc");
 
@@ -29,7 +32,7 @@ export function install(folder = root) {
   const stamp = join(folder, "node_modules", ".installed-lock");
   if (existsSync(stamp) && lockedDependencies(stamp) === lockedDependencies(lock)) return;
 
-  const options = { cwd: folder, shell: process.platform === "win32" };
+  const options = { cwd: folder, shell: isWindows };
   run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], options);
   writeFileSync(stamp, readFileSync(lock));
 }

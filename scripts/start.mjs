@@ -2,12 +2,11 @@
 // bypasses the shell line at the top of bin/etcd, which sets the semi-space sizes, so package.json passes those
 // options to Node.
 import "../bin/signals.cjs";
+import "../bin/check-node.cjs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import checkSystem from "../bin/check-system.cjs";
 import { build, install, root } from "./setup.mjs";
 
-checkSystem({ isServer: true });
 install();
 build();
 

@@ -1,8 +1,10 @@
 // `npm test`: installs, builds what the selected test files need, and runs them. test/README.md lists the options.
+
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join, relative, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { slashedRelative } from "./bundling/slashed.mjs";
 import { build, compiler, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
 import { allKinds, kindOf, quickKinds } from "./testing/test-kinds.mjs";
 import { runOnChange } from "./testing/test-watch.mjs";
@@ -49,7 +51,7 @@ function selectFiles(kinds, names) {
   const unknownKind = kinds.find((kind) => !allKinds.includes(kind));
   if (unknownKind !== undefined) refuse(`unknown kind "${unknownKind}": use one of ${allKinds.join(", ")}`);
 
-  const matches = (file, name) => [file, sourceOf(file)].some((path) => relative(root, path).includes(name));
+  const matches = (file, name) => [file, sourceOf(file)].some((path) => slashedRelative(root, path).includes(name));
   const files = testFiles(testFolders())
     .filter((file) => names.length === 0 || names.some((name) => matches(file, name)))
     .filter((file) => kinds.includes(kindOf(file)));
@@ -125,7 +127,7 @@ function runFiles(files, { verbose, filters }) {
 /** Makes a path such as ./x.test.ts relative to the repository root. INIT_CWD is the folder in which npm was called. */
 function nameOf(argument) {
   const path = resolve(process.env.INIT_CWD ?? ".", argument);
-  return /^\.{0,2}\//.test(argument) && existsSync(path) ? relative(root, path) : argument;
+  return /^\.{0,2}[/\\]/.test(argument) && existsSync(path) ? slashedRelative(root, path) : argument;
 }
 
 const { values, positionals } = parseCommandLine();
@@ -140,7 +142,7 @@ const filters = values["test-name-pattern"].map((pattern) => `--test-name-patter
 const address = values["inspect-brk"];
 install();
 
-if (values.list) for (const file of files) console.log(`${kindOf(file)}\t${relative(root, sourceOf(file))}`);
+if (values.list) for (const file of files) console.log(`${kindOf(file)}\t${slashedRelative(root, sourceOf(file))}`);
 else if (values.watch) await runOnChange(process.argv.slice(1).filter((word) => word !== "--watch"));
 else if (address !== undefined) debugFile(files, { address, filters });
 else runFiles(files, { verbose: values.verbose, filters });

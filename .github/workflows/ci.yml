@@ -65,3 +65,19 @@ jobs:
       - run: npm run release
       - run: node scripts/releasing/publish.mjs check release --tag "v$(node -p 'require("./package.json").version')"
       - run: npm test
+      - run: npm test -- adapters/system/ adapters/lmdb/lmdb-backend. adapters/os/node-disk.
+
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: cmd
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - run: npm start -- --version
+      - run: npm test
+      - run: npm run suite -- crash --cycles 20

@@ -22,7 +22,7 @@ const builtInModules = {
 const shortCodecs = {
   name: "short-codecs",
   setup: ({ onLoad }) =>
-    onLoad({ filter: /\/proto\/dist\/generated\/.*\.js$/ }, async ({ path }) => ({
+    onLoad({ filter: /[/\\]proto[/\\]dist[/\\]generated[/\\].*\.js$/ }, async ({ path }) => ({
       contents: (await transform(readFileSync(path, "utf8"), { minify: true, format: "esm" })).code,
     })),
 };

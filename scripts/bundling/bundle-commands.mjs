@@ -2,13 +2,15 @@
 // `bin/launch.cjs` loads. `etcdctl` has further files for the code that it imports on demand. Only libraries with
 // native code are loaded from their installed packages. All others are bundled. Their list and their licenses, with
 // those of the dashboard, are written next to the bundles. See docs/adr/0010-one-package.md.
+
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 import { rolldown } from "rolldown";
 import { minify } from "rolldown/utils";
+import { slashedRelative } from "./slashed.mjs";
 import { splitCodecs } from "./split-codecs.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -25,7 +27,7 @@ const vendored = {
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;
 
-const ownModules = /\/packages\/[^/]+\/dist\/.*\.js$/;
+const ownModules = /[/\\]packages[/\\]\w+[/\\]dist[/\\].*\.js$/;
 
 /** Returns a module of this project, with its `createRequire` calls as `require` calls, which a bundler can follow. */
 function readOwnModule(path) {
@@ -158,7 +160,7 @@ async function bundleInParts(input) {
     sourcemapExcludeSources: true,
   });
   await bundle.close();
-  return output.flatMap(({ moduleIds = [] }) => moduleIds.map((path) => relative(root, path)));
+  return output.flatMap(({ moduleIds = [] }) => moduleIds.map((path) => slashedRelative(root, path)));
 }
 
 /**
@@ -166,7 +168,7 @@ async function bundleInParts(input) {
  * file of another release. Rolldown's `[hash]` would not work, because `lineLimit` can split its placeholder.
  */
 function partName({ name, isDynamicEntry, moduleIds }) {
-  const modules = moduleIds.map((path) => relative(root, path)).sort();
+  const modules = moduleIds.map((path) => slashedRelative(root, path)).sort();
   const digest = createHash("sha256").update(modules.join("\n")).digest("hex").slice(0, 6);
   return `etcdctl-${isDynamicEntry ? name : "shared"}-${digest}-${version}.cjs`;
 }

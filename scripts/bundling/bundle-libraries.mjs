@@ -2,11 +2,13 @@
 // for each entry plus shared chunks, so that a class has the same identity in every entry. `FOLDER/cjs` gets the same
 // files as CommonJS, for loaders that cannot `require` an ES module, such as Jest's. The server is not among them: its
 // entry only refers to the bundle of the `etcd` command, which must be in FOLDER already.
+
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
+import { slashedRelative } from "./slashed.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const forNode = { platform: "node", target: "node20", logLevel: "warning" };
@@ -19,7 +21,7 @@ const forNode = { platform: "node", target: "node20", logLevel: "warning" };
 const hideServer = {
   name: "hide-server",
   setup: ({ onLoad }) =>
-    onLoad({ filter: /\/packages\/embedded\/dist\/member-group\.js$/ }, ({ path }) => ({
+    onLoad({ filter: /[/\\]packages[/\\]embedded[/\\]dist[/\\]member-group\.js$/ }, ({ path }) => ({
       contents: `var serverEntry = "etcd-ts/internal/server";\n${readFileSync(path, "utf8")}`.replace(
         'import("@etcd-ts/server")',
         "import(/* webpackIgnore: true */ /* @vite-ignore */ serverEntry)",
@@ -47,9 +49,9 @@ const { outputFiles } = await build({
   write: false,
 });
 for (const { path, text } of outputFiles) {
-  const twin = join(folder, "cjs", relative(folder, path));
+  const twin = join(folder, "cjs", slashedRelative(folder, path));
   write(path, text);
-  write(twin, await toCommonJs(text, relative(dirname(twin), path)));
+  write(twin, await toCommonJs(text, slashedRelative(dirname(twin), path)));
 }
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
 

@@ -2,6 +2,7 @@
 // file plus shared chunks, the dashboard's page, and the types. Without bundling, loading four hundred modules one by
 // one would double the start time. Also builds the separate client package. See docs/adr/0010-one-package.md and
 // docs/adr/0025-client-package.md.
+
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -14,9 +15,10 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { copyPage, madePage } from "./page.mjs";
+import { slashedRelative } from "./slashed.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const packages = join(root, "packages");
@@ -136,7 +138,7 @@ function runBundler(script, folder, entries) {
  * `module: node16`, so `.mts` and `.cts` files share one set of types.
  */
 function copyTypes(folder, entries) {
-  const placeOf = (path) => join(folder, relative(packages, path).replace("/dist/", "/"));
+  const placeOf = (path) => join(folder, slashedRelative(packages, path).replace("/dist/", "/"));
   const done = new Set();
   // Reference the library that `await using` needs, because it is newer than the default libraries of users' compilers.
   const reference = '/// <reference lib="esnext.disposable" />\n';
@@ -167,7 +169,7 @@ function copyWithImports(path, { placeOf, done }) {
     const target = declarationOf(path, specifier);
     if (target === undefined) return whole;
     copyWithImports(target, { placeOf, done });
-    const way = relative(dirname(place), placeOf(target)).replace(/\.d\.ts$/, ".js");
+    const way = slashedRelative(dirname(place), placeOf(target)).replace(/\.d\.ts$/, ".js");
     return `${before}"${way.startsWith(".") ? way : `./${way}`}"`;
   });
   mkdirSync(dirname(place), { recursive: true });

@@ -1,5 +1,4 @@
-// Builds the dashboard with Vite, and copies it to where the server finds it, together with Brotli and gzip versions of
-// its files.
+// Builds the dashboard, and copies it to where the server finds it, with Brotli and gzip versions of its files.
 import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,6 +7,7 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const source = join(root, "packages/dashboard");
+const bundler = join(root, "scripts/bundling/bundle-page.mjs");
 const made = join(source, "dist/page");
 
 /** The last file that a build writes; it is newer than every source if the build is up to date. */
@@ -18,19 +18,12 @@ export function buildPage() {
   const madeMs = statSync(madePage, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const folders = [join(source, "src"), join(root, "packages/data/src")];
   const sources = folders.flatMap(filesBelow).filter((path) => !path.endsWith(".test.ts"));
-  const all = [
-    ...sources,
-    join(source, "index.html"),
-    join(source, "vite.config.mjs"),
-    join(root, "package-lock.json"),
-  ];
+  const all = [...sources, join(source, "index.html"), bundler, join(root, "package-lock.json")];
   if (all.every((path) => statSync(path).mtimeMs < madeMs)) return;
 
-  const tool = join(root, "node_modules/vite/bin/vite.js");
-  const done = spawnSync(process.execPath, [tool, "build", "--logLevel=warn"], { cwd: source, stdio: "inherit" });
+  const done = spawnSync(process.execPath, [bundler, made], { stdio: "inherit" });
   if (done.error) throw done.error;
-  if (done.status !== 0)
-    throw new Error(`cannot build the dashboard on Node ${process.versions.node}; Vite supports 20.19+ and 22.12+`);
+  if (done.status !== 0) throw new Error("cannot build the dashboard");
 }
 
 /** Copies the page into a folder, and adds `x.br` and `x.gz` for each file `x` that gets smaller when compressed. */

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { parseAst } from "rolldown/parseAst";
 
-const generated = /\/proto\/dist\/generated\/(?!index\.js$)[^/]+\.js$/;
+const generated = /[/\\]proto[/\\]dist[/\\]generated[/\\](?!index\.js$)[^/\\]+\.js$/;
 
 /** Returns the plugin. The module of a declaration has the ID `FILE?NAME`, and `FILE` only exports those modules. */
 export function splitCodecs() {

@@ -1,6 +1,7 @@
 // Classifies test files by kind. Every file has exactly one kind, so running each kind once runs each file once.
+
 import { readFileSync } from "node:fs";
-import { relative, sep } from "node:path";
+import { slashedRelative } from "../bundling/slashed.mjs";
 import { root, sourceOf } from "../setup.mjs";
 
 /** The kinds that `npm test` runs. They need only Node. */
@@ -36,7 +37,7 @@ const systemImport =
  * `// Not a unit test: REASON`. A test whose adapter does no I/O opts in with `// A unit test: REASON`.
  */
 export function kindOf(file) {
-  const path = relative(root, file).replaceAll(sep, "/");
+  const path = slashedRelative(root, file);
   if (/[/-]smoke\.test\.js$/.test(path)) return "smoke";
 
   const source = readFileSync(sourceOf(file), "utf8");

@@ -19,6 +19,7 @@ import {
   PinoLogger,
   PromMetrics,
   parseYaml,
+  platform,
   retainNativeLibraries,
   type ServiceState,
   watchDescriptors,
@@ -108,8 +109,7 @@ async function runCommandLine(
       ownVersion: version,
       gitSha: commit,
       nodeVersion: process.version,
-      os: process.platform,
-      arch: process.arch,
+      ...platform,
     },
   });
   if ("help" in parsed) return void process.stdout.write(parsed.help);
@@ -127,7 +127,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   const greets = config.log.format === "terminal";
   if (greets) log.print(startingText(config, build.version));
   for (const warning of parsed.warnings) log.warn(warning);
-  logConfiguration(log, config, { runtime: process.version, os: process.platform, arch: process.arch });
+  logConfiguration(log, config, { runtime: process.version, ...platform });
   switchLevelOnSignal(log, config.log.level);
   let metrics = openMetrics(config);
   const clock = new NodeClock();

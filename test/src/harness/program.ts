@@ -68,7 +68,10 @@ export class Program {
   readonly #options: ProgramOptions;
   readonly #listeners = new Set<() => void>();
 
-  constructor([program = "", ...args]: readonly string[], options: ProgramOptions = {}) {
+  constructor(command: readonly string[], options: ProgramOptions = {}) {
+    // Windows does not read the first line of a launcher.
+    const needsNode = process.platform === "win32" && /[/\\]bin[/\\]etcd\w*$/.test(command[0] ?? "");
+    const [program = "", ...args] = needsNode ? [process.execPath, ...command] : command;
     const { input, keepsInputOpen, timeout, encoding = "utf8" } = options;
     this.#options = { killSignal: "SIGKILL", ...options };
     this.child = spawn(program, args, {

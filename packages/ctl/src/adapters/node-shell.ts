@@ -3,10 +3,12 @@
  * starts quickly. That excludes what a command may need after a long wait, when an upgrade can have replaced the files.
  * Node loads `fs.promises` on first use too, unlike an import of `node:fs/promises`.
  */
+
 import { existsSync, promises as files, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import type { Inflate } from "@etcd-ts/data";
+import { system } from "@etcd-ts/server/node";
 import { Routes, SocketTransport, systemPath } from "@etcd-ts/wire/node";
 import type {
   ArchiveSource,
@@ -199,7 +201,7 @@ export class NodeShell implements Shell {
   async rename(from: string, to: string): Promise<void> {
     await files.rename(systemPath(from), systemPath(to));
     // Fsync the directory, so that the rename survives a power failure. Some systems cannot open or sync a directory.
-    const directory = await files.open(systemPath(dirname(to)), "r").catch(() => undefined);
+    const directory = await files.open(systemPath(dirname(to)), system.syncFlags).catch(() => undefined);
     try {
       await directory?.sync();
     } catch (error) {

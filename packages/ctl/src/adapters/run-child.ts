@@ -1,8 +1,9 @@
 /** Runs the program of `lock`, `watch` or `exec-watch` as a child process, and reports its exit with Go's messages. */
+
 import type { ChildProcess } from "node:child_process";
+import { system } from "@etcd-ts/server/node";
 import type { Ending } from "../ports/index.ts";
 import { bytesOf, isUtf8 } from "../text/index.ts";
-import { stopProcessTree } from "./stop-process-tree.ts";
 
 /** The environment of a child process, and the AbortSignal that stops the child. */
 export interface ChildOptions {
@@ -20,7 +21,7 @@ export async function runChild(
   let stopped: Promise<void> | undefined;
   let child: ChildProcess | undefined;
   const onStop = (): void => {
-    if (child?.pid !== undefined) stopped = stopProcessTree(child.pid);
+    if (child?.pid !== undefined) stopped = system.stopProcessTree(child.pid);
   };
   stop?.addEventListener("abort", onStop);
 

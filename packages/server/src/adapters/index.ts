@@ -23,16 +23,14 @@ export { processLoad, processVars, runtimeVersion } from "./metrics/process-vars
 export { type OlderNames, PromMetrics } from "./metrics/prom-metrics.ts";
 export { V8Profiler } from "./metrics/v8-profiler.ts";
 export { modifiedMs } from "./modified-ms.ts";
-export { ConnectionLimit, descriptorLimit } from "./net/connection-limit.ts";
+export { ConnectionLimit } from "./net/connection-limit.ts";
 export { defaultHost } from "./net/default-host.ts";
 export { NodeDns } from "./net/node-dns.ts";
 export { podDirectory } from "./net/pod-directory.ts";
 export { TcpGateway } from "./net/tcp-gateway.ts";
 export { handleDaemonSignals } from "./os/daemon-signals.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
-export { tryLockDescriptor } from "./os/file-lock.ts";
 export { hostPathOf } from "./os/host-path.ts";
-export { checkNativeLibraries, retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
 export { collectGarbage, openProcessMemory, scavenge } from "./os/node-memory.ts";
@@ -46,6 +44,8 @@ export { readPodAddresses, readStatefulSetSize, runProgram } from "./os/stateful
 export { lowerV8ThreadPriority } from "./os/v8-thread-priority.ts";
 export type { PostgresOverrides } from "./postgres/connection-settings.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
+export { checkNativeLibraries, retainNativeLibraries } from "./system/native-libraries.ts";
+export { platform, renamePathNow, syncPathNow, system } from "./system/system.ts";
 export { IoThreads, type IoThreadsOptions, type ThreadMemory } from "./threads/io-threads.ts";
 export { loadThreadProgram } from "./threads/main-side/thread-program.ts";
 export { ClientTraffic } from "./threads/scaling/client-traffic.ts";

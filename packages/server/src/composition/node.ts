@@ -14,9 +14,11 @@ export {
   PageServer,
   PinoLogger,
   parseRevocationLists,
+  renamePathNow,
   type ServiceState,
   scavenge,
-  tryLockDescriptor,
+  syncPathNow,
+  system,
 } from "../adapters/index.ts";
 export { type ArchivePoint, isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
 export type { RestoreOptions } from "../member/index.ts";

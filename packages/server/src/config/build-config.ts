@@ -3,6 +3,7 @@
  * units, and logs warnings (etcd's and this server's own) about questionable settings.
  */
 
+import { localPathOf } from "../lib/file-url.ts";
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
 import { isIp, quote } from "../state/membership/index.ts";
@@ -340,7 +341,7 @@ function logOutputOf(text: string): string {
 
   const [, path] = /^file:(?:\/\/(?:localhost)?)?(\/(?!\/).*)$/i.exec(text) ?? [];
   try {
-    return path === undefined ? text : decodeURIComponent(path);
+    return path === undefined ? text : localPathOf(decodeURIComponent(path));
   } catch {
     // The URL has a malformed percent escape. Return it unchanged, so that opening the log output reports the error.
     return text;

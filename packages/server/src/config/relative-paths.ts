@@ -3,6 +3,7 @@
  * Without it, relative paths start at the working directory, as in etcd.
  */
 
+import { basename, isAbsolute } from "node:path";
 import { readGoBoolean } from "@etcd-ts/proto";
 import type { TypedFlag } from "./command-line.ts";
 import { lastValue } from "./command-line.ts";
@@ -21,7 +22,7 @@ const logStreams = /^(default|stdout|stderr|systemd\/journal|file:.*)$/;
 export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: string): readonly TypedFlag[] {
   if (!readGoBoolean(lastValue(flags, "paths-relative-to-config-file") ?? "false")) return flags;
 
-  const folder = configPath.slice(0, configPath.lastIndexOf("/") + 1);
+  const folder = configPath.slice(0, -basename(configPath).length);
   const resolved: TypedFlag[] = [];
   for (const flag of withDataDir(flags)) {
     if (!pathFlags.test(flag.name) || flag.row?.kind === "switch") {
@@ -31,7 +32,7 @@ export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: st
 
     const isList = pathLists.has(flag.name);
     const isLog = flag.name === "audit-log" || flag.name === "log-outputs";
-    const isRelative = (path: string) => path !== "" && !path.startsWith("/") && !(isLog && logStreams.test(path));
+    const isRelative = (path: string) => path !== "" && !isAbsolute(path) && !(isLog && logStreams.test(path));
     const paths = isList ? flag.text.split(",") : [flag.text];
     if (isList && folder.includes(",") && paths.some(isRelative)) {
       const error = `${flag.name} is a comma-separated list, so it cannot be relative to ${folder}: rename that folder`;

@@ -37,7 +37,7 @@ export class StoreCorruptionError extends Error {
   readonly path: string;
 
   constructor(path: string, reason: string) {
-    const dataDir = /^(.*)\/member\/store(\/|$)/.exec(path)?.[1] ?? "DIR";
+    const dataDir = /^(.*)[/\\]member[/\\]store([/\\]|$)/.exec(path)?.[1] ?? "DIR";
     super(
       `${path} is corrupt: ${reason}. To rebuild this member from its peers, ` +
         `run "etcdutl rebuild --data-dir ${dataDir}" and start it again. ` +

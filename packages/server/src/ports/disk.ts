@@ -5,7 +5,8 @@
  *
  * Durability: a file's contents and length are durable after its `datasync` or `sync`. Directory entries (create,
  * rename, remove, mkdir) are durable after `syncDirectory` of their parent. Nothing else is guaranteed to survive a
- * power failure. Paths use `/` and are absolute or relative to the working directory.
+ * power failure. Paths are absolute or relative to the working directory. They may be joined with `/`, but only
+ * `node:path` splits them.
  */
 import { messageWithShortage } from "../lib/shortage.ts";
 

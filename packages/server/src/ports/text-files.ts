@@ -1,4 +1,5 @@
 /** Reads and replaces small text files through the disk port. */
+import { dirname } from "node:path";
 import { decodeDocument, encodeText } from "@etcd-ts/proto";
 import { ended } from "../lib/ended.ts";
 import type { Disk } from "./disk.ts";
@@ -28,5 +29,5 @@ export async function replaceTextFile(disk: Disk, { path, text }: { path: string
     await file.close();
   }
   await disk.rename(`${path}.tmp`, path);
-  await disk.syncDirectory(path.slice(0, path.lastIndexOf("/")));
+  await disk.syncDirectory(dirname(path));
 }

@@ -1,1 +1,2 @@
 export { unpackRelease } from "./release-files.ts";
+export { debian, npmPackages } from "./tools.ts";

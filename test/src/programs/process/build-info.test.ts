@@ -1,11 +1,10 @@
 /** Tests the version and platform information of a built server, and the header of its Defragment response. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runProgram, ServerProcess } from "../../harness/index.ts";
-import { freshDirectory } from "./start-member.ts";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
 const binary = join(root, "bin/etcd");
@@ -28,29 +27,4 @@ test("--version and etcd_ts_build_info report the package version and commit, an
   assert.deepEqual(line?.split(",").sort(), [`commit="${commit}"`, `version="${version}"`]);
   assert.match(await text("/version"), /"etcdserver":"3\.7\./);
   assert.match(await text("/v3/maintenance/defragment", { method: "POST", body: "{}" }), /"header":.*"revision":"1"/);
-});
-
-test("on Alpine, the server and the embedded server report that they need glibc", async (t) => {
-  const preload = join(freshDirectory(t), "alpine.cjs");
-  const code =
-    'const fs = require("fs"), { existsSync } = fs; ' +
-    'fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';
-  writeFileSync(preload, code);
-  await assert.rejects(
-    ServerProcess.start({ binary, env: { NODE_OPTIONS: `--require ${preload}`, LIBC: "glibc" } }),
-    /needs Linux with glibc/,
-  );
-  const start =
-    `import(${JSON.stringify(join(root, "dist/embedded.js"))}).then((m) => m.EtcdServer.start({ dataDir: ` +
-    "process.argv[1] }))";
-  const embedded = await runProgram("env", [
-    "LIBC=glibc",
-    process.execPath,
-    "--require",
-    preload,
-    "--eval",
-    start,
-    freshDirectory(t),
-  ]);
-  assert.match(embedded.stderr, /needs Linux with glibc/);
 });

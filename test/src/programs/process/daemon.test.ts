@@ -122,8 +122,8 @@ test("a member whose installation was removed hashes passwords and serves its da
 });
 
 test("after retainNativeLibraries(), native libraries still work when node_modules has been removed", async (t) => {
-  const module = "packages/server/dist/adapters/os/native-libraries.js";
-  const folder = install(t, [module, "packages/server/dist/adapters/os/load-addon.js"]);
+  const module = "packages/server/dist/adapters/system/native-libraries.js";
+  const folder = install(t, [module, "packages/server/dist/adapters/system/load-addon.js"]);
   const program = `
     import { rmSync } from "node:fs";
     import { nativeLibrary, retainNativeLibraries } from "./${module}";

@@ -29,3 +29,11 @@ test("etcd --version prints both the package's version and etcd's", () => {
   assert.match(printed, /^etcd Version: 3\./);
   assert.ok(printed.endsWith(`\netcd-ts Version: ${version}\n`));
 });
+
+test("the lock file lets npm install the bundler's addon on Node 22.11, on which it works", () => {
+  const { packages } = JSON.parse(readFileSync(new URL("package-lock.json", root), "utf8"));
+  const addons = Object.keys(packages).filter((path) => path.startsWith("node_modules/@rolldown/binding-"));
+
+  assert.ok(addons.length > 0);
+  for (const path of addons) assert.equal(packages[path].engines, undefined, `remove "engines" from ${path}`);
+});

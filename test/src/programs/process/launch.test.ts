@@ -49,6 +49,23 @@ test("npm start and the launcher of a release archive give the heap the same siz
   assert.deepEqual(sizesIn(launcherOf("etcd", { build: "", places: [] })), sizes);
 });
 
+test("the installed etcd command gets the options of bin/etcd, and keeps its process ID and its descriptors", async (t) => {
+  const folder = freshDirectory(t);
+  cpSync(new URL("../bin", dist), join(folder, "bin"), { recursive: true });
+  symlinkSync(new URL("../node_modules", dist), join(folder, "node_modules"));
+  mkdirSync(join(folder, "dist"));
+  const program = `const file = require("node:fs").readFileSync(process.argv[2], "utf8");
+    console.log(process.pid - process.argv[3], file, process.argv[4], process.execArgv.join(" "));`;
+  writeFileSync(join(folder, "dist/etcd.cjs"), program);
+  writeFileSync(join(folder, "file"), "content");
+
+  const script = 'exec "$0" /dev/fd/3 $$ "two words" 3<file';
+  const run = async (name: string) => (await runProgram("sh", ["-c", script, `bin/${name}`], { cwd: folder })).stdout;
+
+  assert.match(await run("etcd"), /^0 content two words --min-semi-space-size/);
+  assert.equal(await run("npm-etcd.cjs"), await run("etcd"));
+});
+
 test("a launcher that was copied without its installation fails, and suggests a symbolic link instead", async (t) => {
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     const copy = join(freshDirectory(t), name);

@@ -6,6 +6,12 @@ const path = "packages/server/src/state/lease/lessor.ts";
 testSamples("globalRule() refuses", globalRule, [
   { name: "the wall clock", path, text: "const a = Date.now();", expected: ["1 Date.now outside adapters/"] },
   {
+    name: "a test of the platform in another adapter",
+    path: "packages/server/src/adapters/os/node-disk.ts",
+    text: 'const a = process.platform === "linux";',
+    expected: ["1 process.platform outside adapters/system/"],
+  },
+  {
     name: "a Date of the current time",
     path,
     text: "const a = new Date();\nconst b = Date();",

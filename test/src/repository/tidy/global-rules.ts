@@ -50,11 +50,13 @@ const bannedMembers = new Set(["Date.now", "Math.random", "AbortSignal.timeout"]
  * folders. Tools in `test/` and `bench/` are exempt.
  */
 export const globalRule: Rule = (source) => {
-  if (!source.path.startsWith("packages/") || isTest(source.path) || isBelow(source.path, "adapters")) return [];
+  if (!source.path.startsWith("packages/") || isTest(source.path)) return [];
+  const findings = platformFindings(source);
+  if (isBelow(source.path, "adapters")) return findings;
+
   const isRoot = source.path === "packages/server/src/main.ts";
   const isPage = source.path.startsWith("packages/dashboard/");
   const own = declaredNames(source);
-  const findings: Finding[] = [];
   walkTree(source.tree, (node) => {
     const name = bannedUse(node, own) ?? (isPage ? namedIn(browserNames, node) : undefined);
     if (name === undefined || own.has(name) || (isRoot && name === "process")) return;
@@ -63,6 +65,13 @@ export const globalRule: Rule = (source) => {
   });
   return findings;
 };
+
+/** Keeps the differences between operating systems in one folder. */
+function platformFindings(source: Source): Finding[] {
+  const offset = source.path.includes("/adapters/system/") ? -1 : source.text.indexOf("process.platform");
+  const message = "process.platform outside adapters/system/: add the difference to SystemCalls";
+  return offset < 0 ? [] : [findingAt(source, offset, { rule: "globals", message })];
+}
 
 function bannedUse(node: ts.Node, own: ReadonlySet<string>): string | undefined {
   if (ts.isPropertyAccessExpression(node) && ts.isIdentifier(node.expression)) {

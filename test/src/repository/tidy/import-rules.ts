@@ -75,7 +75,6 @@ const apiShared = "http";
 /** Maps each run-time library to the server folders that may import it. `""` means any folder. */
 const libraries: Readonly<Record<string, readonly string[]>> = {
   lmdb: ["adapters"],
-  "fs-native-extensions": ["adapters"],
   koffi: ["adapters"],
   "@peculiar/x509": ["adapters"],
   "reflect-metadata": ["adapters"],
@@ -96,7 +95,7 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
 
 const corePackages = new Set(["raft", "wire", "proto", "bbolt"]);
 /** The imports from Node that involve no time, randomness or I/O. */
-const pureImports = new Set(['import { createHash } from "node:crypto";']);
+const pureImport = /^import \{ ((createHash|basename|dirname|isAbsolute|sep),? )+\} from "node:(crypto|path)";$/;
 const testingModules = new Set(["test", "assert", "assert/strict", "fs", "path", "url", "zlib"]);
 
 /** The location of a file: its workspace, and its folders below `src`. */
@@ -308,10 +307,10 @@ function judgeNode(source: Source, module: string): string | undefined {
   return `node:${module} outside adapters/`;
 }
 
-/** Returns whether a file of the server imports nothing from a module of Node but one pure function. */
+/** Returns whether a file of the server or of `ctl` imports only pure functions from a module of Node. */
 function isOnlyPure({ path, text }: Source, module: string): boolean {
   const imports = text.split("\n").filter((line) => line.includes(`"node:${module}"`));
-  return path.startsWith("packages/server/") && imports.every((line) => pureImports.has(line));
+  return /^packages\/(server|ctl)\//.test(path) && imports.every((line) => pureImport.test(line));
 }
 
 function resolve(path: string, specifier: string): string {

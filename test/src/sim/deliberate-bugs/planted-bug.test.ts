@@ -148,7 +148,6 @@ const worlds: readonly TestedWorld[] = [
   {
     name: "the backup's operator model",
     phases: [...basics, ...joining, "shutdown"],
-    pins: { shutdown: 6 },
     complaintsOf: async ({ seed, mutation }) =>
       (await simulateOperator(seed, { script: ["wait", "restart", "add a replica"], mutation })).complaints,
   },

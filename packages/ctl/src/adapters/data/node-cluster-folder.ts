@@ -7,12 +7,10 @@ import {
   chownSync,
   closeSync,
   existsSync,
-  fsyncSync,
   mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmdirSync,
   rmSync,
   statSync,
@@ -20,7 +18,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { tryLockDescriptor } from "@etcd-ts/server/node";
+import { renamePathNow, syncPathNow, system } from "@etcd-ts/server/node";
 import { type ClusterFolder, commandError, type ExitError } from "../../ports/index.ts";
 
 const privateFile = 0o600;
@@ -61,8 +59,8 @@ class NodeClusterFolder implements ClusterFolder {
   }
 
   async lockAndRecover(): Promise<void> {
-    this.#lock = openSync(join(this.#dir, "ca/lock"), "a", privateFile);
-    for (let waitedMs = 0; !tryLockDescriptor(this.#lock); waitedMs += lockPollMs) {
+    this.#lock = openSync(join(this.#dir, "ca/lock"), "a+", privateFile);
+    for (let waitedMs = 0; !system.tryLock(this.#lock, "wal"); waitedMs += lockPollMs) {
       if (waitedMs >= lockWaitMsMax) throw this.#inUse();
       await sleep(lockPollMs);
     }
@@ -92,8 +90,8 @@ class NodeClusterFolder implements ClusterFolder {
     }
     syncTree(this.#staging);
 
-    renameSync(this.#staging, this.#pending);
-    syncFolder(dirname(this.#pending));
+    renamePathNow(this.#staging, this.#pending);
+    syncPathNow(dirname(this.#pending));
     moveInto(this.#pending, this.#dir);
   }
 
@@ -115,7 +113,7 @@ class NodeClusterFolder implements ClusterFolder {
 
     // If two commands create the same cluster concurrently, only one of them can create the lock file.
     this.#lock = openSync(join(ca, "lock"), "wx", privateFile);
-    if (!tryLockDescriptor(this.#lock) || this.exists("ca/cluster.json")) throw this.#inUse();
+    if (!system.tryLock(this.#lock, "wal") || this.exists("ca/cluster.json")) throw this.#inUse();
   }
 
   #inUse(): ExitError {
@@ -139,23 +137,14 @@ function moveInto(from: string, to: string): void {
     // When running as root, keep the owner of the replaced file. After `sudo etcdutl cert renew`, a member that runs in
     // this folder must still be able to read its files.
     if (existing !== undefined && process.geteuid?.() === 0) chownSync(source, existing.uid, existing.gid);
-    renameSync(source, target);
+    renamePathNow(source, target);
   }
-  syncFolder(to);
+  syncPathNow(to);
   rmdirSync(from);
 }
 
 function syncTree(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true }))
     if (entry.isDirectory()) syncTree(join(folder, entry.name));
-  syncFolder(folder);
-}
-
-function syncFolder(folder: string): void {
-  const descriptor = openSync(folder, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncPathNow(folder);
 }

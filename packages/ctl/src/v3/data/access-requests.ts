@@ -1,4 +1,5 @@
 /** The requests with which `auth apply` and `auth reconcile` read and change users and roles. */
+import { isAbsolute } from "node:path";
 import { EtcdError, services } from "@etcd-ts/client";
 import {
   type Access,
@@ -34,7 +35,7 @@ export async function readPassword(
 ): Promise<string | undefined> {
   let password = passwordEnv && (env[passwordEnv] ?? "");
   if (passwordFile !== undefined) {
-    const bytes = await readFile(passwordFile.startsWith("/") ? passwordFile : folder + passwordFile);
+    const bytes = await readFile(isAbsolute(passwordFile) ? passwordFile : folder + passwordFile);
     password = (await readText(bytes).catch(() => "")).replace(/\n+$/, "");
   }
   if (password === undefined) return undefined;

@@ -3,6 +3,7 @@
  * the order of the changes are in `@etcd-ts/data`.
  */
 
+import { basename } from "node:path";
 import { services } from "@etcd-ts/client";
 import { planAccess, readAccessFile, rootName, writeAccessFile } from "@etcd-ts/data";
 import { type Command, onlyArgument, refuseArguments, switchFlag } from "../../cli/index.ts";
@@ -116,7 +117,7 @@ async function apply(session: Session): Promise<void> {
 /** Reads the file, and the passwords to which it refers. */
 async function readWanted(shell: Shell, path: string) {
   const wanted = await readAccessFile(await (path === "-" ? shell.readInput() : shell.readFile(path)));
-  const folder = path.replace(/[^/]*$/, "");
+  const folder = path.slice(0, -basename(path).length);
 
   const passwords = new Map<string, string>();
   for (const [name, user] of wanted.users) {

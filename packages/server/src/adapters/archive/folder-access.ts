@@ -2,10 +2,12 @@
  * Provides folder stores with file system calls that can be abandoned if they hang. All stores of a process share one
  * `FolderProcess`.
  */
+
 import * as fs from "node:fs";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { createOwnerCalls } from "../os/owner-calls.ts";
 import { isGuardingOwners } from "../os/owner-guard.ts";
+import { system } from "../system/system.ts";
 import { createFolderCalls, type FolderCalls, type FolderRequest } from "./folder-calls.ts";
 import { FolderProcess } from "./folder-process.ts";
 
@@ -14,7 +16,7 @@ import { FolderProcess } from "./folder-process.ts";
  * exiting.
  */
 const processesMax = 16;
-const localCalls = createFolderCalls(fs, createOwnerCalls(fs));
+const localCalls = createFolderCalls(fs, createOwnerCalls(fs), system.syncFlags);
 /**
  * Limits the concurrency of in-process file system calls, which are used if no child can be started, as in a sandbox.
  * The limit keeps two of libuv's four threads free for the WAL.

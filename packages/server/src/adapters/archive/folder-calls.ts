@@ -48,14 +48,18 @@ export interface FolderResponse {
 }
 
 /** Returns an implementation of `FolderCalls` that runs in the current process. */
-export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: OwnerCalls): FolderCalls {
+export function createFolderCalls(
+  { promises: fs }: typeof NodeFs,
+  ownerCalls: OwnerCalls,
+  syncFlags: string,
+): FolderCalls {
   const ownerOnly = 0o600;
   const setgidBit = 0o2000;
 
   /** Rejects if the deepest part of an absolute path that exists is a link to nothing. */
   async function refuseDanglingLink(path: string): Promise<void> {
-    for (const parts = path.split("/").filter(Boolean); parts.length > 0; parts.pop()) {
-      const prefix = `/${parts.join("/")}`;
+    const { dirname, resolve } = process.getBuiltinModule("node:path");
+    for (let prefix = resolve(path); prefix !== dirname(prefix); prefix = dirname(prefix)) {
       const found = await fs.lstat(prefix).catch(() => undefined);
       if (found === undefined) continue;
       if (!found.isSymbolicLink() || (await fs.stat(prefix).catch(() => undefined)) !== undefined) return;
@@ -98,7 +102,7 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: O
     },
 
     async syncFolder(path) {
-      const folder = await fs.open(path, "r");
+      const folder = await fs.open(path, syncFlags);
       await folder.sync().finally(() => folder.close());
     },
 

@@ -4,8 +4,10 @@
  * because Node joins its threads on exit. In the child the call can be abandoned, and a child with many abandoned calls
  * is killed.
  */
+
 import type { ChildProcess } from "node:child_process";
 import { createOwnerCalls } from "../os/owner-calls.ts";
+import { system } from "../system/system.ts";
 import { createFolderCalls, type FolderRequest, type FolderResponse, serveFolderCalls } from "./folder-calls.ts";
 
 const threadCount = 32;
@@ -64,12 +66,13 @@ export class FolderProcess {
   async #start(): Promise<boolean> {
     const { spawn } = await import("node:child_process");
     const ownerCalls = `(${createOwnerCalls.toString()})(require("node:fs"))`;
-    const calls = `(${createFolderCalls.toString()})(require("node:fs"), ${ownerCalls})`;
+    const calls = `(${createFolderCalls.toString()})(require("node:fs"), ${ownerCalls}, "${system.syncFlags}")`;
     const program = `(${serveFolderCalls.toString()})(require("node:fs"), ${calls})`;
     const child = spawn(process.execPath, ["--max-semi-space-size=1", "-e", program], {
       cwd: "/",
       env: { ...process.env, NODE_OPTIONS: "", UV_THREADPOOL_SIZE: String(threadCount), ELECTRON_RUN_AS_NODE: "1" },
       stdio: ["ignore", "ignore", "ignore", "ipc"],
+      windowsHide: true,
       serialization: "advanced",
     });
     this.#child = child;

@@ -10,7 +10,7 @@ import { basename, dirname, resolve } from "node:path";
 import { type FolderLocation, isPlainName } from "../../features/backup/archive/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
-import { freeBytesAt } from "../os/free-space.ts";
+import { freeBytesAt } from "../system/free-space.ts";
 import { unlessMissing } from "../unless-missing.ts";
 import { folderCallsUntil } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";

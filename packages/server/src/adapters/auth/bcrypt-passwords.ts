@@ -2,7 +2,7 @@
  * Hashes and verifies passwords with bcrypt, compatibly with etcd, off the event loop. The library is loaded on first
  * use: most members never handle a password, and it takes about 4 MB of memory.
  */
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { nativeLibrary } from "../system/native-libraries.ts";
 
 export class BcryptPasswords {
   readonly #cost: number;

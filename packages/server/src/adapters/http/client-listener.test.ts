@@ -1,3 +1,4 @@
+import { system } from "../system/system.ts";
 import "reflect-metadata";
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -7,7 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { silentLogger, type TlsConfig } from "../../ports/index.ts";
-import { ConnectionLimit, descriptorLimit } from "../net/connection-limit.ts";
+import { ConnectionLimit } from "../net/connection-limit.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { plainTls } from "../testing/tls-greeter.ts";
 import { openTlsMaterial, type TlsMaterial } from "../tls/tls-material.ts";
@@ -84,7 +85,7 @@ test("connections over the descriptor limit are closed at once, and new ones are
   let heard = "";
   while (heard === "") heard = await greeting(dial(port));
   assert.equal(heard, "hello");
-  assert.ok(descriptorLimit() > 0);
+  assert.ok(system.descriptorLimit() > 0);
   await listener.close();
 });
 

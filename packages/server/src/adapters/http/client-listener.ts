@@ -1,19 +1,15 @@
 /**
  * Listens on one address, with or without TLS, and passes each connection to an I/O thread or serves it on this one.
  */
+
 import { createServer, type Server, type Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { boundAddress, type ListenAddress, listenOn } from "../net/bound-address.ts";
-import {
-  type ConnectionGate,
-  ConnectionLimit,
-  connectionShares,
-  descriptorLimit,
-  tooManyConnections,
-} from "../net/connection-limit.ts";
+import { type ConnectionGate, ConnectionLimit, connectionShares, tooManyConnections } from "../net/connection-limit.ts";
 import { EvictingLimit } from "../net/evicting-limit.ts";
 import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
+import { system } from "../system/system.ts";
 import type { IoThreads } from "../threads/io-threads.ts";
 import type { HttpTargets } from "../threads/main-side/io-thread.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
@@ -104,7 +100,7 @@ export class ClientListener {
 
   /** Creates the connection limit for metrics listeners from their share of the process's file descriptors. */
   static createMetricsLimit({ clock, log }: Pick<ClientListenerOptions, "clock" | "log">): ConnectionGate {
-    const connectionsMax = connectionShares(descriptorLimit()).metrics;
+    const connectionsMax = connectionShares(system.descriptorLimit()).metrics;
     return new EvictingLimit({ connectionsMax, side: "metrics", clock, log });
   }
 

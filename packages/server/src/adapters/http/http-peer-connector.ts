@@ -3,6 +3,7 @@
  * possible. Requests reuse pooled connections, and each long-lived stream has its own. Connecting, reading a stream and
  * waiting for a response all have timeouts.
  */
+
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
 import { type AgentOptions, type Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { TcpNetConnectOpts } from "node:net";
@@ -19,8 +20,8 @@ import {
   silenceReason,
 } from "../../ports/index.ts";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../state/membership/index.ts";
-import { descriptorLimit } from "../net/connection-limit.ts";
 import { NodeClock } from "../os/node-clock.ts";
+import { system } from "../system/system.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";
 import { RequestWindow, windowSizeMax } from "./request-window.ts";
@@ -58,7 +59,7 @@ export class HttpPeerConnector implements PeerConnector {
   readonly #open = new Set<() => void>();
   readonly #hosts: SystemHosts;
   readonly #clock = new NodeClock();
-  readonly #descriptors = descriptorLimit();
+  readonly #descriptors = system.descriptorLimit();
   /** The window of each URL that was recently requested. */
   readonly #windows = new Map<string, RequestWindow>();
 

@@ -2,6 +2,7 @@
  * Listens for peers on one address, with or without TLS, and serves them through `node:http`: long-lived Raft streams,
  * streamed snapshot uploads, and small requests. Every wait has a timeout and every buffered body a size limit.
  */
+
 import {
   createServer as createHttpServer,
   type Server as HttpServer,
@@ -12,9 +13,10 @@ import { createServer, type Server, type Socket } from "node:net";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ArrivedRequest, Clock, LinkHeaders, LinkResponse, Logger, PeerEndpoint } from "../../ports/index.ts";
 import { boundAddress, type ListenAddress, listenOn } from "../net/bound-address.ts";
-import { connectionShares, descriptorLimit } from "../net/connection-limit.ts";
+import { connectionShares } from "../net/connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "../net/evicting-limit.ts";
 import { enableTcpKeepalive } from "../net/tcp-keepalive.ts";
+import { system } from "../system/system.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
 import { readBody } from "./http1-body.ts";
@@ -101,7 +103,12 @@ export class PeerListener {
 
   /** Creates the connection limit for peer listeners from their share of the process's file descriptors. */
   static createLimit({ clock, log }: Pick<PeerListenerOptions, "clock" | "log">): EvictingLimit {
-    return new EvictingLimit({ connectionsMax: connectionShares(descriptorLimit()).peers, side: "peer", clock, log });
+    return new EvictingLimit({
+      connectionsMax: connectionShares(system.descriptorLimit()).peers,
+      side: "peer",
+      clock,
+      log,
+    });
   }
 
   /** Starts listening. Rejects if the address cannot be bound. */

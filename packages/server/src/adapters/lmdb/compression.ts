@@ -4,7 +4,7 @@
  * decompressor allocates a buffer for each call, so it takes 1.5 times as long as this module's `decompress`, which
  * decodes into the reader's buffer.
  */
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { nativeLibrary } from "../system/native-libraries.ts";
 
 /**
  * The store size from which writes are compressed. In a smaller store, compression would save little space, and would

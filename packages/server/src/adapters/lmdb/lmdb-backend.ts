@@ -6,7 +6,6 @@
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
 
-import { open as openFile, rename } from "node:fs/promises";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
 import { messageWithShortage } from "../../lib/shortage.ts";
@@ -31,7 +30,6 @@ import { compressionFromBytes } from "./compression.ts";
 import {
   assertSpace,
   bytesInUseOf,
-  dataFileOf,
   type Environment,
   manifestOf,
   openEnvironment,
@@ -44,7 +42,7 @@ import { ReceivedStores } from "./received-stores.ts";
 import { allBuckets, pageBytes } from "./record-format.ts";
 import { RecordReader } from "./record-reader.ts";
 import { beginGeneration, generationPath, prepareStore } from "./store-directory.ts";
-import { removeStore, syncStore } from "./store-files.ts";
+import { moveStore, removeStore, syncStore } from "./store-files.ts";
 import type { VerifyOptions } from "./verify-store.ts";
 import { onlyAppendsKeys, removeUncommitted, writeLayer } from "./write-layer.ts";
 import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
@@ -392,34 +390,25 @@ export class LmdbBackend implements Backend {
     try {
       await swap(environment);
     } finally {
-      if (this.#environment.root !== environment.root) await environment.root.close();
+      if (this.#environment.root !== environment.root && environment.root.isOperational())
+        await environment.root.close();
     }
   }
 
-  /**
-   * Renames a synced store to the next generation and switches reads to it, then calls `onSwapped`. The caller must
-   * block commits. Every step that can fail for lack of disk space or file descriptors comes before the rename.
-   */
+  /** Makes a synced store the next generation and reads from it, then calls `onSwapped`. Commits must be blocked. */
   async #swap(
     next: Environment,
     { directory, onSwapped }: { directory: string; onSwapped?: () => void },
   ): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     const path = generationPath(this.#path, this.#generation + 1);
-    const parent = await openFile(this.#path, "r");
-    try {
-      await rename(directory, path);
-      await parent.sync().catch((cause: unknown) => {
-        this.#failure = new Error(`fsync of ${this.#path} failed`, { cause });
-        throw this.#failure;
-      });
-    } finally {
-      await parent.close();
-    }
+    const moved = await moveStore(next, { from: directory, to: path }, (failure) => {
+      this.#failure = failure;
+    });
     this.#check?.stop.abort();
     this.#retire(this.#environment, generationPath(this.#path, this.#generation));
     this.#generation++;
-    this.#environment = { ...next, file: dataFileOf(path) };
+    this.#environment = moved;
     this.#reader = new RecordReader(this.#environment, { corrupt: (reason) => this.reportCorruption(reason) });
     this.#measureAgain();
     onSwapped?.();

@@ -2,11 +2,13 @@
  * Manages the received stores that wait in the store directory until they are installed. See `Replacements` and
  * `store-directory.ts`.
  */
-import { mkdir, readdir, rename } from "node:fs/promises";
+
+import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackendPair, StoreCorruptionError } from "../../ports/index.ts";
+import { renamePath, syncPath } from "../system/system.ts";
 import { dataFileOf } from "./environment.ts";
-import { removeStore, syncPath, syncStore } from "./store-files.ts";
+import { removeStore, syncStore } from "./store-files.ts";
 import { verifyStore } from "./verify-store.ts";
 import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
 
@@ -32,7 +34,7 @@ export class ReceivedStores {
       await writeStoreFile(incoming, content, this.#options);
       await syncStore(incoming);
       if (!(await this.names()).includes(name)) {
-        await rename(incoming, this.#pathOf(name));
+        await renamePath(incoming, this.#pathOf(name));
         this.#written.add(name);
       }
       await syncPath(this.#path);
@@ -64,7 +66,7 @@ export class ReceivedStores {
     const removed = join(this.#path, `incoming.${this.#incoming++}`);
     this.#written.delete(name);
     try {
-      await rename(this.#pathOf(name), removed);
+      await renamePath(this.#pathOf(name), removed);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
       throw error;

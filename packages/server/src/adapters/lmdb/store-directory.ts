@@ -12,10 +12,12 @@
  * The rename is the only step that changes which data is current, so a crash at any point leaves the old or the new
  * store whole.
  */
-import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { messageWithShortage } from "../../lib/shortage.ts";
 import { StoreCorruptionError } from "../../ports/index.ts";
+import { renamePathNow, syncPathNow } from "../system/system.ts";
 import { dataFileOf } from "./environment.ts";
 import { DataFileBuilder, DataFileReader, type OverflowCheck } from "./file/index.ts";
 import type { KeyLeaves } from "./leaf-packing.ts";
@@ -73,7 +75,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
     writeGeneration(path, generation, (file) =>
       old === 0 ? writeEmpty(file) : migrate(join(path, `live.${old}`), file),
     );
-    syncDirectory(dirname(path));
+    syncPathNow(dirname(path));
   } else {
     const current = dataFileOf(generationPath(path, generation));
     const verified = verifyStore(current, options);
@@ -81,7 +83,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
     else writeGeneration(path, ++generation, (file) => copyRecords(current, file));
     // A killed process may have renamed the current generation without syncing the directory. Sync it before the older
     // generation is removed.
-    if (verified.isWritable && names.length > 2) syncDirectory(path);
+    if (verified.isWritable && names.length > 2) syncPathNow(path);
   }
   for (const name of names) {
     const isOutdated = generationName.test(name) && name !== guardName && name !== `format${format}.${generation}`;
@@ -100,9 +102,9 @@ function writeGeneration(path: string, generation: number, write: (file: string)
   const partial = beginGeneration(path, generation);
   try {
     write(dataFileOf(partial));
-    syncDirectory(partial);
+    syncPathNow(partial);
     writeFileSync(join(path, guardName), guardText, { mode: 0o600 });
-    renameSync(partial, generationPath(path, generation));
+    renamePathNow(partial, generationPath(path, generation));
   } catch (error) {
     rmSync(partial, { recursive: true, force: true });
     // The format 1 store remains the current one, so remove the guard file to let the older release start on that
@@ -112,7 +114,7 @@ function writeGeneration(path: string, generation: number, write: (file: string)
     const failure = messageWithShortage(new Error(`could not write ${dataFileOf(partial)}`, { cause: error }));
     throw new Error(`${failure}; the existing data is unchanged`, { cause: error });
   }
-  syncDirectory(path);
+  syncPathNow(path);
 }
 
 function writeEmpty(file: string): void {
@@ -153,13 +155,4 @@ function copyRecords(from: string, file: string): void {
       }
     }),
   );
-}
-
-function syncDirectory(path: string): void {
-  const descriptor = openSync(path, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -2,8 +2,11 @@
  * File operations on whole stores that are safe in a running member. None of them blocks the event loop, or keeps the
  * disk busy for long.
  */
+
 import { open, rm } from "node:fs/promises";
-import { dataFileOf } from "./environment.ts";
+import { dirname } from "node:path";
+import { renamePath, syncPath, system } from "../system/system.ts";
+import { dataFileOf, type Environment, openEnvironment } from "./environment.ts";
 
 const truncateBytes = 64 * 1024 * 1024;
 
@@ -13,13 +16,30 @@ export async function syncStore(directory: string): Promise<void> {
   await syncPath(directory);
 }
 
-/** Syncs a file or a directory. */
-export async function syncPath(path: string): Promise<void> {
-  const file = await open(path, "r");
+/**
+ * Durably renames the directory of an open store, and returns its environment. Every step that can fail for lack of
+ * space or descriptors comes before the rename, unless the system must close the store for it. A later failure leaves
+ * it unknown which store a restart would open, and also goes to `onUnknown`.
+ */
+export async function moveStore(
+  store: Environment,
+  { from, to }: { readonly from: string; readonly to: string },
+  onUnknown: (failure: Error) => void,
+): Promise<Environment> {
+  const parent = await open(dirname(to), system.syncFlags);
   try {
-    await file.sync();
+    if (system.protectsOpenFiles) await store.root.close();
+    await renamePath(from, to);
+    try {
+      await parent.sync();
+      return system.protectsOpenFiles ? openEnvironment(to, store.packedLeaves) : { ...store, file: dataFileOf(to) };
+    } catch (cause) {
+      const failure = new Error(`fsync of ${dirname(to)}, or opening the new store in it, failed`, { cause });
+      onUnknown(failure);
+      throw failure;
+    }
   } finally {
-    await file.close();
+    await parent.close();
   }
 }
 

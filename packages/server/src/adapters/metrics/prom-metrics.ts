@@ -4,6 +4,7 @@
  * concatenation. prom-client supplies the process_* and nodejs_* families. Loading it takes a tenth of the startup
  * time, so that is deferred until the first scrape or until a started server calls `observeProcess`.
  */
+
 import { createRequire } from "node:module";
 import type { Registry } from "prom-client";
 import { assert } from "../../lib/assert.ts";
@@ -18,9 +19,9 @@ import type {
   MetricsReader,
   ReadableSeries,
 } from "../../ports/index.ts";
-import { usedDescriptors } from "../os/descriptor-watch.ts";
 import { nextTurn } from "../os/real-timers.ts";
 import { readProcFile } from "../read-proc-file.ts";
+import { usedDescriptors } from "../system/system.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics, replacedNodeMetrics } from "./runtime-metrics.ts";
 

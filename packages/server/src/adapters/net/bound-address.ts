@@ -1,9 +1,11 @@
 /** Binds a server to an address by the rules of Go's `net.Listen`, and reports the bound address. */
+
 import { once } from "node:events";
 import { existsSync, statSync, unlinkSync } from "node:fs";
 import { type AddressInfo, connect, type ListenOptions, type Server } from "node:net";
 import { dirname } from "node:path";
 import { SystemHosts } from "@etcd-ts/wire/node";
+import { system } from "../system/system.ts";
 
 /** A host and port, or a Unix socket path. An empty host, `0.0.0.0` and `::` all mean every local address. */
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
@@ -31,11 +33,9 @@ export async function listenOn(server: Server, where: ListenAddress): Promise<vo
   }
 }
 
-/** Maximum path length in a Unix socket address. A longer path would be silently truncated. */
-const pathBytesMax = process.platform === "linux" ? 107 : 103;
-
 /** Listens on a Unix socket, replacing a stale socket file left by a killed server. */
 async function listenOnFile(server: Server, path: string): Promise<void> {
+  const pathBytesMax = system.socketPathBytesMax;
   const sizeBytes = Buffer.byteLength(path);
   if (sizeBytes > pathBytesMax)
     throw new Error(`Unix socket path is too long (${sizeBytes} bytes, maximum ${pathBytesMax}): ${path}`);

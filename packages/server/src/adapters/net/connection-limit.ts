@@ -4,7 +4,6 @@
  * listeners each have their own share, so a leak on one kind of listener does not lock out the others.
  */
 import type { Socket } from "node:net";
-import { readProcFile } from "../read-proc-file.ts";
 
 /** File descriptors reserved for files and outgoing connections, as in etcd. */
 const descriptorsReserved = 150;
@@ -94,9 +93,4 @@ export class ConnectionLimit implements ConnectionGate {
       clientDescriptors -= this.#descriptorsEach;
     };
   }
-}
-
-/** Returns the open file limit of this process; infinity if it is unlimited or unavailable. */
-export function descriptorLimit(): number {
-  return Number(/^Max open files\s+(\d+)/m.exec(readProcFile("/proc/self/limits"))?.[1] ?? Number.POSITIVE_INFINITY);
 }

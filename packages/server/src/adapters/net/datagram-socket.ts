@@ -7,7 +7,7 @@
  */
 import { closeSync, writeSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { nativeLibrary } from "../system/native-libraries.ts";
 
 // Linux values of AF_UNIX and SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC. systemd runs only on Linux.
 const unixFamily = 1;

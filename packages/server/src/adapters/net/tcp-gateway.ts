@@ -2,14 +2,16 @@
  * A TCP proxy in front of a cluster, for clients that know only one address. Connections are distributed over the
  * endpoints by `EndpointPool`. An unreachable endpoint is deactivated until it accepts connections again.
  */
+
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { addressOf, withReason } from "@etcd-ts/wire/node";
 import type { ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";
 import { shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
+import { system } from "../system/system.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
-import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connection-limit.ts";
+import { ConnectionLimit, tooManyConnections } from "./connection-limit.ts";
 import { enableTcpKeepalive } from "./tcp-keepalive.ts";
 
 /** Timeout for connecting to an endpoint. */
@@ -32,7 +34,7 @@ export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit(), descriptorsEach: 2 });
+  readonly #limit = new ConnectionLimit({ descriptors: system.descriptorLimit(), descriptorsEach: 2 });
   readonly #rejections: RejectionLog;
   #retry: Timer | undefined;
 

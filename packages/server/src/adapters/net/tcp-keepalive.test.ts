@@ -6,7 +6,7 @@ import { EndpointPool } from "../../features/discovery/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, SeededRandom } from "../../ports/testing/index.ts";
 import { ClientListener } from "../http/client-listener.ts";
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { nativeLibrary } from "../system/native-libraries.ts";
 import { TcpGateway } from "./tcp-gateway.ts";
 
 const host = "127.0.0.1";

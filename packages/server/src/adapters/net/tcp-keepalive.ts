@@ -5,8 +5,10 @@
  * Only recent versions of Node can set the interval and the number of probes. On the others, setsockopt() is called
  * through koffi, and only shortly before the first probe, so that no new connection waits for that library to load.
  */
+
 import type { Socket } from "node:net";
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { cFunction } from "../system/native-libraries.ts";
+import { system } from "../system/system.ts";
 
 const idleMs = 30_000;
 const intervalMs = 30_000;
@@ -15,13 +17,6 @@ const probeCount = 9;
 const fallbackIdleMs = 2 * 3_600_000;
 
 const tcpLevel = 6;
-/** The numbers of the socket options TCP_KEEPINTVL and TCP_KEEPCNT. */
-const optionsByPlatform: Partial<Record<NodeJS.Platform, { interval: number; count: number }>> = {
-  linux: { interval: 5, count: 6 },
-  darwin: { interval: 0x101, count: 0x102 },
-};
-
-let setsockopt: ((...values: (number | Int32Array)[]) => number) | undefined;
 
 /**
  * Makes the kernel close a connection whose other end has been unreachable for five minutes. Set `mayBeTransferred` if
@@ -46,16 +41,15 @@ export function enableTcpKeepalive(socket: Socket, { mayBeTransferred = false } 
 
 /** Sets the interval and the number of probes, and returns whether that succeeded. */
 function setProbes(socket: Socket): boolean {
-  const options = optionsByPlatform[process.platform];
+  const options = system.keepaliveOptions;
   const descriptor = (socket as { _handle?: { fd?: number } | null })._handle?.fd;
   if (options === undefined || descriptor === undefined) return false;
 
   try {
-    setsockopt ??= nativeLibrary("koffi").load(null).func("int setsockopt(int, int, int, const int *, uint32_t)");
+    const setsockopt = cFunction("int setsockopt(int, int, int, const int *, uint32_t)");
+    const set = (option: number, value: number) => setsockopt(descriptor, tcpLevel, option, Int32Array.of(value), 4);
+    return set(options.interval, intervalMs / 1000) === 0 && set(options.count, probeCount) === 0;
   } catch {
     return false;
   }
-
-  const set = (option: number, value: number) => setsockopt!(descriptor, tcpLevel, option, Int32Array.of(value), 4);
-  return set(options.interval, intervalMs / 1000) === 0 && set(options.count, probeCount) === 0;
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { usedDescriptors, watchDescriptors } from "./descriptor-watch.ts";
+import { usedDescriptors } from "../system/system.ts";
+import { watchDescriptors } from "./descriptor-watch.ts";
 
 test("a warning is logged once at 80 % of the descriptor limit, and again only after usage has dropped", () => {
   const clock = new FakeClock();

@@ -2,9 +2,9 @@
  * Logs etcd's warning when the process nears its open file limit. At the limit it can neither accept connections nor
  * open the next WAL segment.
  */
-import { readdirSync } from "node:fs";
+
 import type { Clock, Logger } from "../../ports/index.ts";
-import { descriptorLimit } from "../net/connection-limit.ts";
+import { system, usedDescriptors } from "../system/system.ts";
 
 const lookMs = 60_000;
 /** Fraction of the file descriptor limit at which a warning is logged. */
@@ -20,7 +20,7 @@ export interface DescriptorWatch {
 
 /** Checks descriptor usage now and every minute. Logs one warning each time the usage rises to 80 % of the limit. */
 export function watchDescriptors(watch: DescriptorWatch): void {
-  const { clock, log, used = usedDescriptors, limit = descriptorLimit } = watch;
+  const { clock, log, used = usedDescriptors, limit = system.descriptorLimit } = watch;
   let isTold = false;
   const look = (): void => {
     const now = { used: used(), limit: limit() };
@@ -30,13 +30,4 @@ export function watchDescriptors(watch: DescriptorWatch): void {
     clock.setTimer(lookMs, look);
   };
   look();
-}
-
-/** Returns the number of open file descriptors of this process; 0 if it is unavailable. */
-export function usedDescriptors(): number {
-  try {
-    return readdirSync("/proc/self/fd").length;
-  } catch {
-    return 0;
-  }
 }

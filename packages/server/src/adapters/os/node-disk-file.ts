@@ -3,11 +3,12 @@
  * been written once fsync faster than blocks that are only allocated (44 µs versus 73 µs for 4 KiB on ext4), because no
  * later fsync has to mark them as initialized.
  */
+
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { assert } from "../../lib/assert.ts";
 import { type DiskDone, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
-import { checkLockSupport, tryLockDescriptor } from "./file-lock.ts";
+import { system } from "../system/system.ts";
 import { nodeDiskError } from "./node-disk-error.ts";
 
 /**
@@ -16,12 +17,16 @@ import { nodeDiskError } from "./node-disk-error.ts";
  */
 const zeroPieceBytes = 64 * 1024;
 let zeros: Uint8Array | undefined;
+/** The handle that holds the lock of each file, on a system where no other can read that file. */
+const lockHolders = new Map<string | undefined, FileHandle>();
 
 /** A `DiskFile` that owns a file handle and closes it on `close`. */
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   readonly #handle: FileHandle;
   readonly #syncs: boolean;
+  /** The key of this file in `lockHolders`, where that is needed. */
+  readonly #identity: string | undefined;
   #closed = false;
 
   /** If `syncs` is false, every fsync is a no-op. */
@@ -29,12 +34,15 @@ export class NodeDiskFile implements DiskFile {
     this.path = path;
     this.#handle = handle;
     this.#syncs = syncs;
+    const stats = system.protectsOpenFiles ? fs.fstatSync(handle.fd, { bigint: true }) : undefined;
+    this.#identity = stats && `${stats.dev} ${stats.ino}`;
   }
 
   tryLock(): boolean {
-    checkLockSupport();
     try {
-      return tryLockDescriptor(this.#descriptor());
+      const isLocked = system.tryLock(this.#descriptor(), "wal");
+      if (isLocked && this.#identity !== undefined) lockHolders.set(this.#identity, this.#handle);
+      return isLocked;
     } catch (error) {
       throw this.#failed("lock", error);
     }
@@ -48,7 +56,8 @@ export class NodeDiskFile implements DiskFile {
     return this.#attempt("read", async () => {
       let count = 0;
       while (count < into.byteLength) {
-        const { bytesRead } = await this.#handle.read(into, count, into.byteLength - count, position + count);
+        const handle = lockHolders.get(this.#identity) ?? this.#handle;
+        const { bytesRead } = await handle.read(into, count, into.byteLength - count, position + count);
         if (bytesRead === 0) break;
         count += bytesRead;
       }
@@ -123,6 +132,7 @@ export class NodeDiskFile implements DiskFile {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    if (lockHolders.get(this.#identity) === this.#handle) lockHolders.delete(this.#identity);
     await this.#attempt("close", () => this.#handle.close());
   }
 

@@ -2,6 +2,7 @@
  * The real `Disk`, on `node:fs`. A directory entry becomes durable when its directory is fsynced. As in etcd, files and
  * directories are accessible only to their owner.
  */
+
 import * as fs from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import {
@@ -13,7 +14,8 @@ import {
   diskErrorCodes,
   type OpenMode,
 } from "../../ports/index.ts";
-import { freeBytesAt } from "./free-space.ts";
+import { freeBytesAt } from "../system/free-space.ts";
+import { renamePath, syncPath, system } from "../system/system.ts";
 import { nodeDiskError } from "./node-disk-error.ts";
 import { NodeDiskFile } from "./node-disk-file.ts";
 import { noteCreated } from "./owner-guard.ts";
@@ -51,7 +53,7 @@ export class NodeDisk implements Disk {
     try {
       const found = await attempt("stat", path, () => fs.stat(path));
       const kind = found.isDirectory() ? "directory" : "file";
-      const isOpen = (found.mode & 0o077) !== 0;
+      const isOpen = (found.mode & system.sharedModeBits) !== 0;
       return { kind, sizeBytes: found.size, ...(isOpen && { openMode: formatMode(kind, found.mode) }) };
     } catch (error) {
       if (error instanceof DiskError && error.code === diskErrorCodes.notFound) return undefined;
@@ -60,7 +62,7 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return attempt("rename", from, () => fs.rename(from, to));
+    return attempt("rename", from, () => renamePath(from, to));
   }
 
   remove(path: string): Promise<void> {
@@ -69,14 +71,7 @@ export class NodeDisk implements Disk {
 
   syncDirectory(path: string): Promise<void> {
     if (!this.#syncs) return Promise.resolve();
-    return attempt("syncdir", path, async () => {
-      const directory = await fs.open(path, "r");
-      try {
-        await directory.sync();
-      } finally {
-        await directory.close();
-      }
-    });
+    return attempt("syncdir", path, () => syncPath(path));
   }
 
   async lockDirectory(path: string): Promise<DirectoryLock> {

@@ -1,18 +1,13 @@
-/**
- * Measures and releases the memory of this Node process. `features/limits/memory-policy.ts` decides when.
- *
- * Node can neither trim the C heap nor release mapped pages, so the C functions for both are called through koffi,
- * which is loaded on first use. If that fails, or outside Linux, both are left to the operating system.
- */
-import { openSync, readSync } from "node:fs";
+/** Measures and releases the memory of this Node process. `features/limits/memory-policy.ts` decides when. */
+
 import { totalmem } from "node:os";
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { measureMemory, runInNewContext } from "node:vm";
 import type { HeapTuning, Logger, MemoryUse, ProcessMemory } from "../../ports/index.ts";
-import { containerMemoryBytes, readOrEmpty } from "./container-limits.ts";
-import { nativeLibrary } from "./native-libraries.ts";
+import { system } from "../system/system.ts";
+import { containerMemoryBytes } from "./container-limits.ts";
 
 const mebibyte = 1024 * 1024;
 /**
@@ -20,11 +15,8 @@ const mebibyte = 1024 * 1024;
  * bin/etcd.
  */
 const youngBytesMax = 96 * mebibyte;
-const madviseDontNeed = 4;
 /** Time to wait for V8's background thread to free the buffers that a garbage collection found unreachable. */
 const sweepMs = 100;
-
-type NativeFunction = (...values: (number | bigint)[]) => number;
 
 /**
  * Returns a `NodeMemory` whose limit is `configured` bytes or, for "auto", the container's or the machine's memory.
@@ -78,17 +70,11 @@ function measureYoung(): ReturnType<HeapTuning["measureYoung"]> {
   return { usedBytes, capacityBytes: usedBytes + space.space_available_size, sizeBytes: space.space_size };
 }
 
-/** Measures and releases the memory of this process, through Node and glibc. */
+/** Measures and releases the memory of this process, through Node and, where it can, the system. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
-  /**
-   * The descriptor of `/proc/self/status`, kept open so that measuring works when descriptors run out. Undefined
-   * outside Linux.
-   */
-  readonly #status = openStatus();
-  readonly #text = Buffer.alloc(8192);
-  readonly #functions = new Map<string, NativeFunction | undefined>();
-  readonly tuning = tuningOf(() => this.#trim());
+  readonly tuning = openTuning();
+  readonly #measureResident = system.memory?.openMeter();
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
@@ -98,10 +84,10 @@ export class NodeMemory implements ProcessMemory {
     const heap = getHeapStatistics();
     const oldBytes = heap.used_heap_size - measureYoung().usedBytes;
 
-    const status = this.#readStatus();
+    const resident = this.#measureResident?.();
     return {
-      anonymousBytes: fieldBytes(status, "RssAnon") ?? heap.total_physical_size + heap.external_memory,
-      mappedBytes: (fieldBytes(status, "RssFile") ?? 0) + (fieldBytes(status, "RssShmem") ?? 0),
+      anonymousBytes: resident?.anonymousBytes ?? heap.total_physical_size + heap.external_memory,
+      mappedBytes: resident?.mappedBytes ?? 0,
       bufferBytes: heap.external_memory,
       heapShare: oldBytes / Math.max(heap.heap_size_limit - youngBytesMax, heap.heap_size_limit / 4),
     };
@@ -109,52 +95,20 @@ export class NodeMemory implements ProcessMemory {
 
   collect(): void {
     collectGarbage();
-    this.#trim();
+    system.memory?.trim();
   }
 
   collectYoung(): void {
     collectGarbage("young");
-    this.#trim();
+    system.memory?.trim();
   }
 
   releaseMappedPages(): void {
-    const madvise = this.#native("int madvise(uintptr_t address, size_t length, int advice)");
-    // Release only shared, read-only mappings, whose pages can be read from the file again. No other thread unmaps them
-    // meanwhile.
-    const mappings = readOrEmpty("/proc/self/maps").matchAll(/^([0-9a-f]+)-([0-9a-f]+) r--s .*\/data\.mdb\b/gm);
-    for (const [, start, end] of mappings)
-      madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);
-  }
-
-  /** Returns the free pages of the C heap to the operating system, without a garbage collection. */
-  #trim(): void {
-    this.#native("int malloc_trim(size_t pad)")?.(0);
-  }
-
-  #readStatus(): string {
-    if (this.#status === undefined) return "";
-    try {
-      return this.#text.toString("latin1", 0, readSync(this.#status, this.#text, 0, this.#text.length, 0));
-    } catch {
-      return "";
-    }
-  }
-
-  /** Returns a function of the C library; undefined if it, or koffi, is not available. */
-  #native(declaration: string): NativeFunction | undefined {
-    if (!this.#functions.has(declaration) && process.platform === "linux") {
-      try {
-        const koffi = nativeLibrary("koffi");
-        this.#functions.set(declaration, koffi.load(null).func(declaration) as NativeFunction);
-      } catch {
-        this.#functions.set(declaration, undefined);
-      }
-    }
-    return this.#functions.get(declaration);
+    system.memory?.releaseMappedPages();
   }
 }
 
-function tuningOf(trim: () => void): HeapTuning {
+function openTuning(): HeapTuning {
   let mayGrow = true;
 
   return {
@@ -184,7 +138,7 @@ function tuningOf(trim: () => void): HeapTuning {
       // operator.
       await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
       await sleep(sweepMs, undefined, { ref: false });
-      trim();
+      system.memory?.trim();
     },
   };
 }
@@ -197,17 +151,4 @@ function withoutWarnings<T>(run: () => T): T {
   } finally {
     Object.defineProperty(process, "emitWarning", original);
   }
-}
-
-function openStatus(): number | undefined {
-  try {
-    return openSync("/proc/self/status", "r");
-  } catch {
-    return undefined;
-  }
-}
-
-function fieldBytes(status: string, name: string): number | undefined {
-  const at = status.indexOf(`\n${name}:`);
-  return at < 0 ? undefined : 1024 * Number.parseInt(status.slice(at + name.length + 2, at + name.length + 32), 10);
 }

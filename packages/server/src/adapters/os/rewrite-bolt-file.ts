@@ -1,12 +1,10 @@
 /** Defragments the database file of a stopped Go etcd member. The result is still usable by Go etcd. */
-import { chmod, chown, open, realpath } from "node:fs/promises";
+
+import { chmod, chown, type FileHandle, open, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
 import { BoltFile, type BucketSlice, encodeFile } from "@etcd-ts/bbolt";
 import { type Disk, DiskError, diskErrorCodes } from "../../ports/index.ts";
-import { nativeLibrary } from "./native-libraries.ts";
-
-/** The `flock` flags `LOCK_EX | LOCK_NB`, with their values on Linux and macOS. */
-const exclusiveWithoutWaiting = 2 | 4;
+import { system } from "../system/system.ts";
 
 /**
  * Atomically replaces a bbolt file with a copy that has no free pages, and the same owner and mode. Rejects with
@@ -17,11 +15,7 @@ export async function rewriteBoltFile(disk: Disk, name: string): Promise<void> {
   const path = await realpath(name);
   const original = await open(path, "r+");
   try {
-    // Lock the file with flock(2), as bbolt does. The locks of `DiskFile` would not exclude bbolt, because on Linux
-    // they do not conflict with flock.
-    const flock = nativeLibrary("koffi").load(null).func("int flock(int descriptor, int operation)");
-    if (flock(original.fd, exclusiveWithoutWaiting) !== 0)
-      throw new DiskError(diskErrorCodes.locked, { operation: "lock", path });
+    if (!system.tryLock(original.fd, "bbolt")) throw new DiskError(diskErrorCodes.locked, { operation: "lock", path });
 
     const { size, uid, gid, mode } = await original.stat();
     const database = await BoltFile.open({
@@ -30,7 +24,7 @@ export async function rewriteBoltFile(disk: Disk, name: string): Promise<void> {
     });
     await database.check();
 
-    await replace(disk, { path, database, uid, gid, mode });
+    await replace(disk, { path, original, database, uid, gid, mode });
   } finally {
     await original.close();
   }
@@ -38,13 +32,14 @@ export async function rewriteBoltFile(disk: Disk, name: string): Promise<void> {
 
 interface Replacement {
   readonly path: string;
+  readonly original: FileHandle;
   readonly database: BoltFile;
   readonly uid: number;
   readonly gid: number;
   readonly mode: number;
 }
 
-async function replace(disk: Disk, { path, database, uid, gid, mode }: Replacement): Promise<void> {
+async function replace(disk: Disk, { path, original, database, uid, gid, mode }: Replacement): Promise<void> {
   // etcd removes files with this prefix when it starts.
   const temporary = `${path}.tmp.defrag`;
   await disk.remove(temporary);
@@ -57,6 +52,7 @@ async function replace(disk: Disk, { path, database, uid, gid, mode }: Replaceme
     for await (const { bytes, position } of pieces) copy.writeNow([bytes], position);
     await copy.sync();
 
+    if (system.protectsOpenFiles) await original.close();
     await disk.rename(temporary, path);
     await disk.syncDirectory(dirname(path));
   } finally {

@@ -1,8 +1,8 @@
 /** Checks for free file descriptors before an operation that Node cannot undo if it runs out of them. */
+
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
-import { descriptorLimit } from "../net/connection-limit.ts";
-import { usedDescriptors } from "./descriptor-watch.ts";
+import { system, usedDescriptors } from "../system/system.ts";
 
 /**
  * Number of descriptors that must be free. It is more than one, because other threads may open files right after the
@@ -31,5 +31,5 @@ export function hasSpareDescriptors(): boolean {
  */
 export function freeDescriptors(): number {
   // Reading the limit from /proc needs a descriptor too. If none were free, `descriptorLimit` would return infinity.
-  return hasSpareDescriptors() ? descriptorLimit() - usedDescriptors() : 0;
+  return hasSpareDescriptors() ? system.descriptorLimit() - usedDescriptors() : 0;
 }

@@ -3,7 +3,7 @@
  * fewer bytes. A row stores its original size, and its data is compressed if and only if it is shorter than that size.
  * Compressed data consists of the original size in 4 bytes little endian, followed by one LZ4 block.
  */
-import { nativeLibrary } from "../os/native-libraries.ts";
+import { nativeLibrary } from "../system/native-libraries.ts";
 import { bytesOf } from "./rows.ts";
 
 const compressedBytesMin = 1024;

@@ -1,6 +1,7 @@
 /**
  * Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated.
  */
+
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { resolve } from "node:path";
@@ -14,6 +15,7 @@ import {
 } from "node:tls";
 import { hasAlternativeName, systemAndNodeAuthorities, usableCertificates } from "@etcd-ts/wire/node";
 import { JournalError } from "../../features/journal/index.ts";
+import { system } from "../system/system.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
 /** Returns the password for a server that requires one. Throws a `JournalError` if there is none. */
@@ -26,7 +28,7 @@ export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSe
     new JournalError(`the server asks for the password of "${user}", but the URL and PGPASSWORD have none, and ${why}`);
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat?.isFile() !== true) throw missing(`there is no password file ${path}`);
-  if ((stat.mode & 0o077) !== 0)
+  if ((stat.mode & system.sharedModeBits) !== 0)
     throw missing(`the password file ${path} has group or world access: run chmod 600 on it`);
 
   const wanted = [host.startsWith("/") ? [host, "localhost"] : [host], [String(port)], [database], [user]];

@@ -3,9 +3,9 @@ import {
   ClientListener,
   type ClientListenerOptions,
   ConnectionLimit,
-  descriptorLimit,
   type IoThreads,
   openTlsMaterial,
+  system,
   type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -41,7 +41,7 @@ export async function openClientListeners(
   parts: ClientListenersParts,
   addresses: readonly ClientAddress[],
 ): Promise<ClientListener[]> {
-  const { config, clock, log, limit = new ConnectionLimit({ descriptors: descriptorLimit() }) } = parts;
+  const { config, clock, log, limit = new ConnectionLimit({ descriptors: system.descriptorLimit() }) } = parts;
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });

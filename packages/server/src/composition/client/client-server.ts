@@ -9,9 +9,9 @@ import { gzipCodec } from "@etcd-ts/wire/node";
 import {
   type ClientListener,
   ConnectionLimit,
-  descriptorLimit,
   openSha256,
   PageServer,
+  system,
   type TlsStatus,
 } from "../../adapters/index.ts";
 import {
@@ -84,7 +84,7 @@ export class ClientServer {
   readonly #legacyPages: readonly PageServer[];
   #legacyListeners: ClientListener[] = [];
   readonly #metricsPages: PageServer;
-  readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit() });
+  readonly #limit = new ConnectionLimit({ descriptors: system.descriptorLimit() });
   /** The web dashboard; undefined if it is disabled or there is no HTTP listener. */
   readonly dashboard: Dashboard | undefined;
   /** Authenticates the HTTP routes of all listeners, including those for peers. */

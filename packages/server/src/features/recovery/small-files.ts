@@ -1,6 +1,6 @@
 /** The operations that the marker files of a data directory share, and the lock that guards them. */
 
-import { parentOf } from "../../lib/parent-of.ts";
+import { dirname } from "node:path";
 import { type MemberPorts, whenFree } from "../../member/index.ts";
 import { type Disk, replaceTextFile } from "../../ports/index.ts";
 
@@ -14,7 +14,7 @@ export async function removeFile(disk: Disk, path: string): Promise<boolean> {
   if ((await disk.stat(path)) === undefined) return false;
 
   await disk.remove(path);
-  await disk.syncDirectory(parentOf(path));
+  await disk.syncDirectory(dirname(path));
   return true;
 }
 

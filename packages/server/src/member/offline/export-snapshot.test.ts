@@ -47,11 +47,9 @@ function exported(host: BareHost, skipsWal = false): Promise<number> {
 
 async function keysInSnapshot({ disk }: BareHost): Promise<number> {
   const host = new BareHost();
-  await restoreMember(
-    portsOf(host),
-    { ...baseOptions, revisionBump: 0 },
-    readDatabase(await BoltFile.open(await disk.open(path, "read")), []),
-  );
+  const file = await disk.open(path, "read");
+  await restoreMember(portsOf(host), { ...baseOptions, revisionBump: 0 }, readDatabase(await BoltFile.open(file), []));
+  await file.close();
   return countOf(await host.start());
 }
 

@@ -1,5 +1,5 @@
 /** Writes the bbolt file of an export, so that its path never has a partial one. */
-import { parentOf } from "../../lib/parent-of.ts";
+import { dirname } from "node:path";
 import type { Disk, DiskFile } from "../../ports/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
 
@@ -30,5 +30,5 @@ export async function replaceDatabase(
   }
 
   await disk.rename(partial, path);
-  await disk.syncDirectory(parentOf(path));
+  await disk.syncDirectory(dirname(path));
 }

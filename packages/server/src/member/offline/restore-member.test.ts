@@ -186,6 +186,7 @@ test("while the snapshot is being verified, neither a member nor a second restor
 
 test("a restore may reuse a directory whose member folder was deleted, unless that member still runs", async () => {
   const host = new BareHost();
+  host.disk = host.disk.killProcess({ isPosix: true });
   await host.start();
   await host.disk.remove("m1.etcd/member");
   await assert.rejects(restore(host), /is in use by another process/);

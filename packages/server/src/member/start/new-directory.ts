@@ -5,8 +5,8 @@
  * next build discards what an interrupted one left.
  */
 
+import { dirname, sep } from "node:path";
 import { decodeText, encodeText } from "@etcd-ts/proto";
-import { parentOf } from "../../lib/parent-of.ts";
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
@@ -94,8 +94,8 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
     await discard(disk, target);
     await noteWal(build);
     await disk.mkdir(snapshots);
-    await disk.mkdir(parentOf(wal));
-    for (const path of [snapshots, parentOf(wal)]) await syncUpward(disk, path);
+    await disk.mkdir(dirname(wal));
+    for (const path of [snapshots, dirname(wal)]) await syncUpward(disk, path);
     await fill();
     await syncUpward(disk, snapshots);
   } catch (error) {
@@ -105,7 +105,11 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
       await discard(disk, target);
       if (isRetry) return;
       await removeMarker();
-      for (const path of created) await disk.remove(path);
+      for (const path of created) {
+        // Windows does not remove a directory in which a file is open.
+        if (path === target.dataDir) await Promise.all([marker.close(), lock.release()]);
+        await disk.remove(path);
+      }
     };
 
     await undo().catch(() => {});
@@ -207,6 +211,9 @@ async function contentsOf(disk: Disk, path: string): Promise<string[]> {
 }
 
 function normalized(path: string): string {
-  const parts = path.split("/").filter((part) => part !== "" && part !== ".");
+  const parts = path
+    .replaceAll(sep, "/")
+    .split("/")
+    .filter((part) => part !== "" && part !== ".");
   return `${path.startsWith("/") ? "/" : ""}${parts.join("/")}`;
 }

@@ -6,9 +6,9 @@
  * A store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
  */
 
+import { dirname } from "node:path";
 import { etcdserverpb } from "@etcd-ts/proto";
 import { MemoryStorage } from "@etcd-ts/raft";
-import { parentOf } from "../../lib/parent-of.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type DirectoryLock, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
@@ -67,8 +67,8 @@ export async function openStorage(
     }
 
     const identity = await create();
-    await disk.mkdir(parentOf(paths.wal));
-    await syncUpward(disk, paths.member, parentOf(paths.wal));
+    await disk.mkdir(dirname(paths.wal));
+    await syncUpward(disk, paths.member, dirname(paths.wal));
 
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId: identity.clusterId });
     const wal = await Wal.create(ports, { dir: paths.wal, metadata, ...tuning });

@@ -1,5 +1,5 @@
 /** Makes new directories durable: a name survives a power cut only once its parent is synced. */
-import { parentOf } from "../../lib/parent-of.ts";
+import { dirname } from "node:path";
 import { type Disk, DiskError, diskErrorCodes } from "../../ports/index.ts";
 
 /** Syncs these directories and their ancestors, up to the root or the working directory. */
@@ -13,5 +13,5 @@ export async function syncUpward(disk: Disk, ...paths: string[]): Promise<void> 
 }
 
 function withAncestors(path: string): string[] {
-  return path === "." || path === "/" ? [path] : [path, ...withAncestors(parentOf(path))];
+  return dirname(path) === path ? [path] : [path, ...withAncestors(dirname(path))];
 }

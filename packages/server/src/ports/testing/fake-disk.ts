@@ -7,6 +7,7 @@
  * crash: files keep their visible content, and locks and open files are released. Without a clock every operation
  * completes at once (promises in a microtask, callbacks before the call returns); with one, after `delayMs`.
  */
+
 import { assert } from "../../lib/assert.ts";
 import {
   type Clock,
@@ -23,6 +24,7 @@ import type { DiskFault, DiskOperation } from "./disk-operation.ts";
 import { FakeDirectory, type FakeNode } from "./fake-directory.ts";
 import { FakeFile, type Survival, sectorBytes, survivals } from "./fake-file.ts";
 import { FakeOpenFile } from "./fake-open-file.ts";
+import { OpenFiles } from "./open-files.ts";
 
 /** Options of a fake disk. Without hooks, operations never fail and take no time. */
 export interface FakeDiskOptions {
@@ -40,6 +42,8 @@ export interface FakeDiskOptions {
   readonly tearsAtSectors?: boolean;
   /** Whether to record operations in the trace, which long simulations do not need. Default true. */
   readonly traced?: boolean;
+  /** Whether to allow what Windows refuses: see `OpenFiles`. */
+  readonly isPosix?: boolean;
 }
 
 const traceLinesMax = 1_000_000;
@@ -54,6 +58,7 @@ export class FakeDisk implements Disk {
   readonly #options: FakeDiskOptions;
   readonly #root: FakeDirectory;
   readonly #trace: string[] = [];
+  readonly openFiles = new OpenFiles();
   #operationCount = 0;
   #cutAt = Number.POSITIVE_INFINITY;
   #reportOff: () => void = () => {};
@@ -167,6 +172,7 @@ export class FakeDisk implements Disk {
     return this.run({ kind: "rename", path: `${from} ${to}` }, () => {
       const node = this.nodeAt(from);
       if (node === undefined) throw failure("notFound", "rename", from);
+      if (this.#options.isPosix !== true) this.openFiles.rename(from, to);
       const source = this.#makeParents(from);
       const target = this.#makeParents(to);
       if (source.parent !== target.parent) {
@@ -184,6 +190,7 @@ export class FakeDisk implements Disk {
   remove(path: string): Promise<void> {
     return this.run({ kind: "remove", path }, () => {
       if (this.nodeAt(path) === undefined) return;
+      if (this.#options.isPosix !== true) this.openFiles.remove(path);
       const { parent, name } = this.#makeParents(path);
       parent.change([[name, undefined]]);
     });
@@ -200,8 +207,9 @@ export class FakeDisk implements Disk {
   async lockDirectory(path: string): Promise<DirectoryLock> {
     const name = `${path}/LOCK`;
     const file = await this.open(name, (await this.stat(name)) === undefined ? "create" : "write");
-    if (!file.tryLock()) throw failure("locked", "lock", name);
-    return { release: () => file.close() };
+    if (file.tryLock()) return { release: () => file.close() };
+    await file.close();
+    throw failure("locked", "lock", name);
   }
 
   async freeBytes(): Promise<number> {
@@ -298,6 +306,7 @@ export class FakeDisk implements Disk {
       present.resize(0);
       return present;
     }
+    if (this.#options.isPosix !== true) this.openFiles.create(path);
     const file = new FakeFile();
     parent.change([[name, file]]);
     return file;

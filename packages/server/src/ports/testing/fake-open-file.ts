@@ -3,15 +3,18 @@
  * writes that were made before it started. An injected write error stores a random prefix of the data. As on Linux, a
  * failed sync permanently loses the unsynced data, so tests can detect code that relies on retrying a sync.
  */
+
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
 import { type DiskDone, DiskError, type DiskFile } from "../index.ts";
 import { type DiskFault, type DiskOperation, PowerCutError } from "./disk-operation.ts";
 import type { FakeFile } from "./fake-file.ts";
+import type { OpenFiles } from "./open-files.ts";
 
 /** The parts of a fake disk that its open files use. `FakeDisk` documents each. */
 export interface OpenFileDisk {
   readonly isOff: boolean;
+  readonly openFiles: OpenFiles;
   run<T>(operation: DiskOperation, act: (fault: DiskFault | undefined) => T): Promise<T>;
   start(operation: DiskOperation, end: (fault: DiskFault | undefined) => void): void;
   begin(operation: DiskOperation): DiskFault | undefined;
@@ -30,6 +33,7 @@ export class FakeOpenFile implements DiskFile {
     this.#disk = disk;
     this.path = path;
     this.#file = file;
+    disk.openFiles.paths.set(this, path);
   }
 
   tryLock(): boolean {
@@ -99,6 +103,7 @@ export class FakeOpenFile implements DiskFile {
     if (this.#closed) return Promise.resolve();
     return this.#disk.run({ kind: "close", path: this.path }, () => {
       this.#closed = true;
+      this.#disk.openFiles.paths.delete(this);
       if (this.#file.lockHolder === this) this.#file.lockHolder = undefined;
     });
   }

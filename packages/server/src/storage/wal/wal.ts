@@ -7,9 +7,9 @@
  * with `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
  */
 
+import { dirname } from "node:path";
 import type { raftpb, walpb } from "@etcd-ts/proto";
 import { assert, required } from "../../lib/assert.ts";
-import { parentOf } from "../../lib/parent-of.ts";
 import { type Clock, type Disk, DiskError, diskErrorCodes, type Logger, type Metrics } from "../../ports/index.ts";
 import { LogCollector, SnapshotCollector, type SnapshotPoint } from "./log-collector.ts";
 import { LogWriter, type LogWriterDeps, type LogWriterState } from "./log-writer.ts";
@@ -304,7 +304,7 @@ async function closeAll(segments: readonly Segment[]): Promise<void> {
 /** Fsyncs the parent directory, so that the WAL directory survives a power failure. */
 async function syncParent(disk: Disk, dir: string): Promise<void> {
   try {
-    await disk.syncDirectory(parentOf(dir));
+    await disk.syncDirectory(dirname(dir));
   } catch (error) {
     // If access to the parent is denied, this process cannot have created the WAL directory, so no fsync is needed.
     if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;

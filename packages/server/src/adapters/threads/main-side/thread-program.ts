@@ -89,7 +89,7 @@ function sharedCopyOf(content: Buffer): SharedArrayBuffer {
 
 /**
  * Returns a path to the native CRC32 addon that this thread has loaded, or undefined if it uses none. On Linux, the
- * path refers to an open descriptor, so it stays valid if the file is removed (see `os/native-libraries.ts`).
+ * path refers to an open descriptor, so it stays valid if the file is removed (see `system/native-libraries.ts`).
  */
 function retainChecksumAddon(): string | undefined {
   const require = createRequire(import.meta.url);

@@ -1,10 +1,11 @@
 /**
  * Computes the maximum number of I/O threads from `--io-threads`, the resources of the process, and the Node version.
  */
+
 import { availableParallelism } from "node:os";
 import type { Logger } from "../../../ports/index.ts";
-import { descriptorLimit } from "../../net/connection-limit.ts";
 import { containerCores } from "../../os/container-limits.ts";
+import { system } from "../../system/system.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 
 /**
@@ -44,7 +45,11 @@ export function usableCores(): number {
   return Math.min(availableParallelism(), containerCores());
 }
 
-function fittingCount({ memoryBytes, cores = usableCores(), descriptors = descriptorLimit() }: Resources): number {
+function fittingCount({
+  memoryBytes,
+  cores = usableCores(),
+  descriptors = system.descriptorLimit(),
+}: Resources): number {
   if (cores < autoFrom.cores || memoryBytes < autoFrom.memoryBytes || descriptors < autoFrom.descriptors) return 0;
 
   // Half of the cores are left to the main thread, the store and V8.

@@ -1,4 +1,5 @@
 /** Parses the URL of an archive. A URL that is rejected may contain credentials, so no error quotes it. */
+import { localPathOf } from "../../../lib/file-url.ts";
 
 /** An archive in a local or mounted folder. */
 export interface FolderLocation {
@@ -56,7 +57,7 @@ function parseFolder(text: string): FolderLocation {
   if (path === undefined || path === "") {
     throw new Error("a file URL needs three slashes and the absolute path of a folder, as in file:///var/backups/etcd");
   }
-  return { kind: "folder", url: `file://${path}`, path: unescaped(path), mode: Number.parseInt(mode, 8) };
+  return { kind: "folder", url: `file://${path}`, path: localPathOf(unescaped(path)), mode: Number.parseInt(mode, 8) };
 }
 
 function parseS3(rest: string): S3Location {

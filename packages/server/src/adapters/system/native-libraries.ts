@@ -6,7 +6,7 @@
 import { existsSync, fsyncSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { isMainThread } from "node:worker_threads";
+import type { KoffiFunc } from "koffi";
 import { loadAddon } from "./load-addon.ts";
 
 /**
@@ -20,6 +20,7 @@ interface NativeLibraries {
 }
 
 type LibraryName = keyof NativeLibraries;
+type CFunction = KoffiFunc<(...values: unknown[]) => number>;
 
 /** Each name is spelled out in its call, so that file tracers, such as that of Next.js, find the library. */
 const loaders: Record<LibraryName, () => unknown> = {
@@ -30,6 +31,7 @@ const loaders: Record<LibraryName, () => unknown> = {
 const names = Object.keys(loaders) as LibraryName[];
 const openFiles = "/proc/self/fd";
 const loaded = new Map<LibraryName, unknown>();
+const declared = new Map<string, CFunction>();
 /**
  * Map from each library to the open file descriptors of its addons. A library can have one addon for glibc and one for
  * musl.
@@ -40,9 +42,17 @@ const retained = new Map<LibraryName, readonly number[]>();
 export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibraries[Name] {
   if (!loaded.has(name)) {
     loaded.set(name, load(name));
+    const { isMainThread } = process.getBuiltinModule("node:worker_threads");
     if (name === "koffi" && isMainThread) process.on("exit", avoidKoffiDeadlock);
   }
   return loaded.get(name) as NativeLibraries[Name];
+}
+
+/** Returns a C function of `library`, by default of Node or the C library. Throws if it or koffi is missing. */
+export function cFunction(declaration: string, library: string | null = null): CFunction {
+  const found = declared.get(declaration) ?? nativeLibrary("koffi").load(library).func(declaration);
+  declared.set(declaration, found);
+  return found;
 }
 
 /** Throws if a library that a request can need is not installed. It loads only those whose addon it cannot find. */
@@ -81,7 +91,7 @@ function avoidKoffiDeadlock(exitCode: number): void {
     fsyncSync(2);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code !== "EINVAL" && code !== "ENOTSUP") nativeLibrary("koffi").load(null).func("void _exit(int)")(exitCode);
+    if (code !== "EINVAL" && code !== "ENOTSUP") cFunction("void _exit(int)")(exitCode);
   }
 }
 
