@@ -5,6 +5,7 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
+  cpSync,
   existsSync,
   linkSync,
   mkdirSync,
@@ -170,11 +171,19 @@ async function transpile(root: string): Promise<void> {
   }
 }
 
-/** Builds the dashboard and `dist/` with the release's own scripts. */
+/**
+ * Builds `dist/` with the release's own scripts. The dashboard stays unbuilt, because that needs Vite, and no check
+ * runs the page of a release.
+ */
 async function bundle(root: string): Promise<void> {
+  const dashboard = join(root, "packages/dashboard");
+  if (existsSync(dashboard)) {
+    cpSync(join(dashboard, "index.html"), join(dashboard, "dist/page/index.html"));
+    writeFileSync(join(dashboard, "dist/page-inputs.json"), "[]");
+  }
+
   const folder = existsSync(join(root, "scripts/bundling")) ? "./scripts/bundling" : "./scripts";
-  const page = existsSync(join(root, folder, "page.mjs")) ? `(await import("${folder}/page.mjs")).buildPage();` : "";
-  await runNode(root, ["--input-type=module", "--eval", `${page} (await import("${folder}/bundle.mjs")).bundle();`]);
+  await runNode(root, ["--input-type=module", "--eval", `(await import("${folder}/bundle.mjs")).bundle();`]);
 }
 
 async function runNode(cwd: string, args: readonly string[]): Promise<void> {
