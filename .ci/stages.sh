@@ -32,7 +32,7 @@ declare -A needs=(
   [musl]="etcd"
   [node-lts]="curl etcdctl node-lts openssl"
   [self-management]="openssl"
-  [simulation]="cc spin"
+  [simulation]="cc node-lts spin"
   [site]="chromium"
   [upgrade]="node-lts openssl postgresql"
   [witness]="etcd ip kube-apiserver minio openssl rclone"
@@ -55,7 +55,9 @@ stage_test() {
   step npm test --silent
 }
 
+# A simulation runs the same way on any Node, and faster on the LTS. It may wait long for CPU time.
 stage_simulation() {
+  local -x PATH="${ETCD_TS_NODE_LTS%/*}:$PATH" TEST_TIMEOUT_MINUTES=45
   step when_idle tests --kind simulation
   step when_idle suite sim --seed 1 --seeds 12
   step when_idle suite sim --operator --seeds 40

@@ -6,7 +6,7 @@
 const hasMoreSeeds = Object.keys(process.env).some((name) => name.endsWith("_SEEDS"));
 
 /** Maximum duration of a test, and in Node 20 of a test file. */
-export const testTimeoutMs = (hasMoreSeeds ? 12 * 60 : 15) * 60_000;
+export const testTimeoutMs = (hasMoreSeeds ? 12 * 60 : Number(process.env.TEST_TIMEOUT_MINUTES ?? 15)) * 60_000;
 
 /**
  * Time that the process may run beyond the test timeout before it is ended, so that Node can first report which test
