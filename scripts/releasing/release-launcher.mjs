@@ -1,5 +1,6 @@
 // Generates the commands in the top folder of the release archive: shell scripts that `exec` the Node binary included
 // in the archive.
+import nodeOptions from "../../bin/node-options.cjs";
 
 /**
  * Returns the shell script that launches `command`, also through a symlink. If the script is copied out of the archive,
@@ -11,9 +12,8 @@ export function launcherOf(command, { build, places, hasLibraries }) {
   // they already apply while Node starts.
   const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
   const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
-  // Repeats the options from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run
-  // the `node` on the PATH.
-  if (command === "etcd") options.push("--min-semi-space-size=4", "--max-semi-space-size=32");
+  // The launcher bypasses the shell line at the top of bin/etcd, which would run the `node` on the PATH.
+  if (command === "etcd") options.push(...nodeOptions.filter((option) => !option.startsWith("--inspect")));
 
   const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
   return `#!/bin/sh
