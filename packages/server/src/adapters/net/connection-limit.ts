@@ -4,6 +4,7 @@
  * listeners each have their own share, so a leak on one kind of listener does not lock out the others.
  */
 import type { Socket } from "node:net";
+import { system } from "../system/system.ts";
 
 /** File descriptors reserved for files and outgoing connections, as in etcd. */
 const descriptorsReserved = 150;
@@ -47,20 +48,26 @@ let clientDescriptors = 0;
  * connections, which may hold watches, are never evicted.
  */
 export class ConnectionLimit implements ConnectionGate {
-  readonly #most: number;
+  #descriptors: number | undefined;
   readonly #descriptorsEach: number;
   #count = 0;
 
   /**
-   * `descriptors` is the open file limit. `descriptorsEach` is the number of descriptors per client connection: 2 if
-   * each is proxied over a second socket.
+   * `descriptors` is the open file limit; by default that of this process, which is read on first use, because that
+   * starts a shell on macOS. `descriptorsEach` is the number of descriptors per client connection: 2 if each is proxied
+   * over a second socket.
    */
   constructor({
     descriptors,
     descriptorsEach = 1,
-  }: { readonly descriptors: number; readonly descriptorsEach?: number }) {
-    this.#most = connectionShares(descriptors).clients;
+  }: { readonly descriptors?: number; readonly descriptorsEach?: number } = {}) {
+    this.#descriptors = descriptors;
     this.#descriptorsEach = descriptorsEach;
+  }
+
+  get #most(): number {
+    this.#descriptors ??= system.descriptorLimit();
+    return connectionShares(this.#descriptors).clients;
   }
 
   /** Number of connections that were admitted here and are open now. */

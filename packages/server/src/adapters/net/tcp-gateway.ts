@@ -8,7 +8,6 @@ import { addressOf, withReason } from "@etcd-ts/wire/node";
 import type { ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";
 import { shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
-import { system } from "../system/system.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import { boundAddress, type ListenAddress, listenOn } from "./bound-address.ts";
 import { ConnectionLimit, tooManyConnections } from "./connection-limit.ts";
@@ -34,7 +33,7 @@ export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  readonly #limit = new ConnectionLimit({ descriptors: system.descriptorLimit(), descriptorsEach: 2 });
+  readonly #limit = new ConnectionLimit({ descriptorsEach: 2 });
   readonly #rejections: RejectionLog;
   #retry: Timer | undefined;
 

@@ -5,7 +5,6 @@ import {
   ConnectionLimit,
   type IoThreads,
   openTlsMaterial,
-  system,
   type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
@@ -41,7 +40,9 @@ export async function openClientListeners(
   parts: ClientListenersParts,
   addresses: readonly ClientAddress[],
 ): Promise<ClientListener[]> {
-  const { config, clock, log, limit = new ConnectionLimit({ descriptors: system.descriptorLimit() }) } = parts;
+  if (addresses.length === 0) return [];
+
+  const { config, clock, log, limit = new ConnectionLimit() } = parts;
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });

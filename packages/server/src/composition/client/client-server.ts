@@ -6,14 +6,7 @@
 import type { HandledCall } from "@etcd-ts/wire";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
-import {
-  type ClientListener,
-  ConnectionLimit,
-  openSha256,
-  PageServer,
-  system,
-  type TlsStatus,
-} from "../../adapters/index.ts";
+import { type ClientListener, ConnectionLimit, openSha256, PageServer, type TlsStatus } from "../../adapters/index.ts";
 import {
   createGateway,
   type GatewayDialect,
@@ -84,7 +77,7 @@ export class ClientServer {
   readonly #legacyPages: readonly PageServer[];
   #legacyListeners: ClientListener[] = [];
   readonly #metricsPages: PageServer;
-  readonly #limit = new ConnectionLimit({ descriptors: system.descriptorLimit() });
+  readonly #limit = new ConnectionLimit();
   /** The web dashboard; undefined if it is disabled or there is no HTTP listener. */
   readonly dashboard: Dashboard | undefined;
   /** Authenticates the HTTP routes of all listeners, including those for peers. */

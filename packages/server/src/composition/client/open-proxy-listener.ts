@@ -2,7 +2,7 @@
  * The client listener of a proxy. It has the same TLS behavior as a member's: certificate reloading, client certificate
  * checks, and logging of rejected connections.
  */
-import { ClientListener, ConnectionLimit, openTlsMaterial, system, type TlsStatus } from "../../adapters/index.ts";
+import { ClientListener, ConnectionLimit, openTlsMaterial, type TlsStatus } from "../../adapters/index.ts";
 import { openSslCipherName } from "../../config/index.ts";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
 import type { ClientTargets } from "./client-listeners.ts";
@@ -55,7 +55,7 @@ export async function openProxyListener(options: ProxyListenerOptions): Promise<
   const tls = await openTlsMaterial({ config, hosts: [host], clock, log });
   if (tls !== undefined) options.tlsStatus?.add("client", tls);
 
-  const limit = new ConnectionLimit({ descriptors: system.descriptorLimit() });
+  const limit = new ConnectionLimit();
   return ClientListener.open({
     where: path === undefined ? { host, port } : { path },
     targets,
