@@ -56,7 +56,8 @@ function parseFolder(text: string): FolderLocation {
   const path = /^(?:\/\/(?:localhost)?(?=\/)|(?!\/\/))(\/.*)$/s.exec(rest)?.[1]?.replace(/\/+$/, "");
   if (path === undefined || path === "") {
     throw new Error(
-      "a file URL needs three slashes and the absolute path of a folder, as in file:///var/backups/etcd or file:///C:/backups",
+      "a file URL needs three slashes and the absolute path of a folder, " +
+        "as in file:///var/backups/etcd or file:///C:/backups",
     );
   }
   return { kind: "folder", url: `file://${path}`, path: localPathOf(unescaped(path)), mode: Number.parseInt(mode, 8) };
