@@ -17,12 +17,3 @@ export function brief(value: number): string {
 export function markdownTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   return [headings, headings.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
-
-/** Returns a Markdown table with one row for each figure, and the ratio of etcd-ts to etcd. */
-export function comparisonTable(heading: string, comparisons: readonly Comparison[]): string {
-  const rows = comparisons.map(({ name, ours, etcd }) => {
-    const ratio = etcd === 0 ? "" : (ours / etcd).toFixed(2);
-    return [name, brief(ours), brief(etcd), ratio];
-  });
-  return markdownTable([heading, "etcd-ts", "etcd", "ratio"], rows);
-}

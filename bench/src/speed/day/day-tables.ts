@@ -1,6 +1,7 @@
 /** Turns the runs of the `day` benchmark into tables of medians. */
-import { type Comparison, comparisonTable } from "../../measuring/comparison.ts";
+import { brief, type Comparison, markdownTable } from "../../measuring/comparison.ts";
 import { median } from "../../measuring/median.ts";
+import { type PairedRatio, pairedRatio, ratioText } from "../../measuring/paired-ratio.ts";
 import type { Side } from "../../measuring/servers.ts";
 import type { Costs } from "./cluster-costs.ts";
 import type { DayPeriod, DayPeriods } from "./day-run.ts";
@@ -10,6 +11,8 @@ import type { DayPeriod, DayPeriods } from "./day-run.ts";
  * have the figure.
  */
 type Figure = readonly [name: string, read: (run: DayPeriod) => number | undefined];
+
+type PairedComparison = Comparison & { readonly ratio: PairedRatio | undefined };
 
 const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
   ["wake-ups", "wakeUps"],
@@ -21,7 +24,7 @@ const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
 ];
 
 /** Returns the rows of the summary table: a member's CPU use, memory, latency and disk writes. */
-export function summaryOf(runs: DayPeriods, writeName: string): Comparison[] {
+export function summaryOf(runs: DayPeriods, writeName: string): PairedComparison[] {
   return compare(runs, [
     ["CPU, millicores", ({ loaded }) => loaded.cpuMs / loaded.seconds],
     ["CPU when idle, millicores", ({ idle }) => idle && idle.cpuMs / idle.seconds],
@@ -48,11 +51,18 @@ export function countsTable(runs: DayPeriods): string {
   return comparisonTable("per member", compare(runs, [...perRequest, ...perIdleSecond]));
 }
 
-function compare(runs: DayPeriods, figures: readonly Figure[]): Comparison[] {
+/** Returns a Markdown table with one row for each figure, and the paired ratio of etcd-ts to etcd. */
+export function comparisonTable(heading: string, comparisons: readonly PairedComparison[]): string {
+  const rows = comparisons.map(({ name, ours, etcd, ratio }) => [name, brief(ours) + ratioText(ratio), brief(etcd)]);
+  return markdownTable([heading, "etcd-ts (ratio)", "etcd"], rows);
+}
+
+function compare(runs: DayPeriods, figures: readonly Figure[]): PairedComparison[] {
   return figures.flatMap(([name, read]) => {
     const medianOf = (side: Side) => median(runs[side].map((run) => read(run) ?? Number.NaN).filter(Number.isFinite));
     const ours = medianOf("ours");
     const etcd = medianOf("etcd");
-    return ours === undefined || etcd === undefined ? [] : { name, ours, etcd };
+    const ratio = pairedRatio(runs.ours.map(read), runs.etcd.map(read));
+    return ours === undefined || etcd === undefined ? [] : { name, ours, etcd, ratio };
   });
 }

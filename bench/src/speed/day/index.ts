@@ -1,4 +1,4 @@
 export { runDays } from "./day-run.ts";
-export { summaryOf } from "./day-tables.ts";
+export { comparisonTable, summaryOf } from "./day-tables.ts";
 export { nodeLeaseLoad } from "./node-lease-load.ts";
 export { ordinaryLoad } from "./ordinary-load.ts";

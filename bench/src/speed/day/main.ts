@@ -4,9 +4,8 @@
  */
 import { parseArgs } from "node:util";
 import { positive, runCommand } from "../../measuring/command.ts";
-import { comparisonTable } from "../../measuring/comparison.ts";
 import { runDays } from "./day-run.ts";
-import { countsTable, summaryOf } from "./day-tables.ts";
+import { comparisonTable, countsTable, summaryOf } from "./day-tables.ts";
 import { nodeLeaseLoad } from "./node-lease-load.ts";
 import { ordinaryLoad } from "./ordinary-load.ts";
 

@@ -1,11 +1,10 @@
 /** Defines the generated sections of docs/performance.md: how each is measured, and how it is formatted as Markdown. */
 
 import { loads } from "../../generator/loads.ts";
-import { comparisonTable } from "../../measuring/comparison.ts";
 import { onQuietHost } from "../../measuring/quiet-host.ts";
 import type { Effort, Side } from "../../measuring/servers.ts";
 import { measureBigStore } from "../big-store.ts";
-import { nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
+import { comparisonTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
 import { fullEffort, measureLoad } from "../main.ts";
 import { type Row, tableFoot, tableHead, tableLine } from "../report.ts";
 import { compareShapes } from "../shapes/index.ts";
@@ -56,7 +55,7 @@ async function day({ binaries, rounds, scale }: SectionOptions): Promise<Section
 
   return {
     blocks: [
-      `![The ratios of the table below, as a bar chart](${chartFile})`,
+      `![The ratios of the medians below, as a bar chart](${chartFile})`,
       comparisonTable("warm, per member", summary),
       comparisonTable("after the start, per member", summaryOf(fresh, ordinaryLoad.writeName)),
     ],
@@ -105,8 +104,8 @@ async function oneMember(options: SectionOptions): Promise<Section> {
   return {
     blocks: tableOf(rows),
     method:
-      `The \`1m\` rows are from one run with ${keys} keys, ` +
-      `and the others are medians of ${effort.rounds} rounds of ${effort.seconds} s`,
+      `\`fill-1m\` and \`memory-1m\` are from one run with ${keys} keys, ` +
+      `and the other rows are medians of ${effort.rounds} rounds of ${effort.seconds} s`,
   };
 }
 
