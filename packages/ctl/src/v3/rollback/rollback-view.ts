@@ -1,10 +1,9 @@
 /** Formats the result of a rollback: one line or record per key, and a summary. */
 
-import { actionOf, type KeyChange } from "@etcd-ts/data";
+import { actionOf, type KeyChange, liveLeaseOf } from "@etcd-ts/data";
 import { KeyValue } from "@etcd-ts/proto";
 import { leaseName, messageJson, type View } from "../../print/index.ts";
 import { changeLine, skipLine } from "../data/change-view.ts";
-import { liveLeaseOf } from "./plan-rollback.ts";
 
 /** The changes that were made (in a dry run: that would be made), and those that were left out. */
 export interface RollbackReport {

@@ -5,7 +5,15 @@
  */
 
 import { EtcdError, services } from "@etcd-ts/client";
-import { batchChanges, compareBytes, hasPrefix, type KeyChange, type KeyRecord } from "@etcd-ts/data";
+import {
+  batchChanges,
+  compareBytes,
+  hasPrefix,
+  type KeyChange,
+  type KeyRecord,
+  planRollback,
+  type RollbackPlan,
+} from "@etcd-ts/data";
 import type { quotapb } from "@etcd-ts/proto";
 import { keysBelow } from "@etcd-ts/proto";
 import { type Command, numberFlag, onlyArgument, switchFlag, textFlag } from "../../cli/index.ts";
@@ -20,7 +28,6 @@ import { openCluster } from "../sources/cluster-source.ts";
 import { sourceOfFlags, withSource } from "../sources/open-source.ts";
 import type { Source } from "../sources/source.ts";
 import { fromFlags, type SourceName, sourceHelp } from "../sources/source-name.ts";
-import { planRollback, type RollbackPlan } from "./plan-rollback.ts";
 import { type RollbackReport, rollbackView } from "./rollback-view.ts";
 
 const sizeOf = (kv: KeyRecord | undefined): number => (kv === undefined ? 0 : kv.key.length + kv.value.length);

@@ -1,5 +1,6 @@
 /** Compares the keys of a prefix at two revisions, and lists the changes that restore the earlier state. */
-import { compareBytes, type KeyChange, type KeyRecord, pairKeys, type SortedRecords } from "@etcd-ts/data";
+import { compareBytes, type KeyRecord, type SortedRecords } from "../keys/index.ts";
+import { type KeyChange, pairKeys } from "./pair-keys.ts";
 
 /** The changes that a rollback makes, and the changes that it skips. Each list is in key order. */
 export interface RollbackPlan {
