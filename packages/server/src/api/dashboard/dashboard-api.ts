@@ -7,6 +7,7 @@ import { decodeDocument, encodeText, grpcCodes, KeyValue, keysBelow } from "@etc
 import { encodeBase64 } from "@etcd-ts/wire";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
+import { prefixRange } from "../../lib/prefix.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 import { bytesFromBase64 } from "./base64.ts";
@@ -41,6 +42,8 @@ export interface DashboardApiParts extends ActivitySources {
 }
 
 const childrenMax = 1_000;
+/** The limits of one page of deleted keys, which keep it from delaying other requests. */
+const deletedPage = { foundMax: 1_000, examinedMax: 20_000 };
 /** Maximum number of value bytes that are reported for a lock holder or an election candidate. */
 const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
@@ -60,6 +63,7 @@ export class DashboardApi {
     ["holders", (request, query) => this.#forRoot("holders", request, query)],
     ["doctor", (request) => this.#doctor(request)],
     ["search", (request, query) => this.#search(request, query)],
+    ["deleted", (request, query) => this.#deleted(request, query)],
     ["children", (request, query) => this.#children(request, query)],
     ["deletion", (request, query) => this.#deletion(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
@@ -193,6 +197,31 @@ export class DashboardApi {
     const search = { prefix, text, after: query.has("after") ? after : undefined };
     const { keys, next } = searchKeys(this.#parts.member.store, search);
     return jsonResponse({ keys: keys.map(encodeBase64), next: next === undefined ? null : encodeBase64(next) });
+  }
+
+  async #deleted(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    const [prefix, start] = ["prefix", "start"].map((name) => bytesFromBase64(query.get(name) ?? ""));
+    const since = Number(query.get("since") ?? 0);
+    if (prefix === undefined || start === undefined) return invalid("prefix and start must be base64");
+    if (!(Number.isSafeInteger(since) && since >= 0)) return invalid("since must be a revision");
+
+    const refusal = await this.#parts.guard.refusalToRead(request, keysBelow(prefix));
+    if (refusal !== undefined) return refusal;
+
+    const { store } = this.#parts.member;
+    const { compactRevision, currentRevision } = store;
+    const { keys, next } = store.deletedKeys({
+      ...deletedPage,
+      interval: { start: joined([prefix, start]), end: prefixRange(prefix).end },
+      // A key's last value is at the revision before its deletion, which must still be readable.
+      fromRevision: Math.max(since, compactRevision + 1),
+      toRevision: currentRevision,
+    });
+    return jsonResponse({
+      keys: keys.map(({ key, revision }) => ({ key: encodeBase64(key), revision })),
+      next: next === undefined ? null : encodeBase64(next.subarray(prefix.length)),
+      compactRevision,
+    });
   }
 
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {

@@ -18,6 +18,7 @@ import type { Slices } from "../../lib/slices.ts";
 import type { BackendView, Histogram } from "../../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
+import { type DeletedKeys, type DeletedKeysRequest, deletedKeys } from "./key-index/deleted-keys.ts";
 import type { KeyIndex } from "./key-index/key-index.ts";
 import type { KeyState } from "./key-index/leaf.ts";
 import { isSingleKey, type KeyInterval } from "./key-interval.ts";
@@ -263,9 +264,12 @@ export class MvccStore {
     return found === undefined ? undefined : this.#records.at(found);
   }
 
-  /**
-   * Returns the revision of a key's last uncompacted deletion at or before `revision`, which must not be in the future.
-   */
+  /** Returns a page of the keys that are deleted now. It reads only the key index. */
+  deletedKeys(request: DeletedKeysRequest): DeletedKeys {
+    return deletedKeys(this.#index, request);
+  }
+
+  /** Returns the revision of a key's last uncompacted deletion up to `revision`, which must not be in the future. */
   lastDeletion(key: Uint8Array, revision: number): number | undefined {
     return this.#index.changesOf(key).findLast(({ main, tombstone }) => tombstone && main <= revision)?.main;
   }
