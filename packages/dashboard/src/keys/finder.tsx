@@ -11,7 +11,7 @@ import { Refusal } from "./refusal.tsx";
 import { SearchResults } from "./search-results.tsx";
 import { ExportDialog } from "./transfer/export-dialog.tsx";
 import { ImportDialog } from "./transfer/import-dialog.tsx";
-import type { ImportReport } from "./transfer/import-plan.ts";
+import type { WriteReport } from "./transfer/write-plan.ts";
 import { TreeView } from "./tree-view.tsx";
 import { useMayChange } from "./use-may-change.ts";
 
@@ -39,7 +39,7 @@ const separators = ["/", ".", ":", ""] as const;
 export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
   const mayRemoveAll = useMayChange(space, prefix) && prefix !== space.normalize("");
   const [typed, setTyped] = useState("");
-  const [importReport, setImportReport] = useState<ImportReport>();
+  const [importReport, setImportReport] = useState<WriteReport>();
   const text = space.name === "v3" ? bytesOfShown(typed) : "";
   const isSearching = text !== "";
   const error = asked.error ?? tree?.error;
@@ -82,7 +82,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
   );
 }
 
-function ImportNotice({ report, onClose }: { readonly report: ImportReport; readonly onClose: () => void }) {
+function ImportNotice({ report, onClose }: { readonly report: WriteReport; readonly onClose: () => void }) {
   return (
     <Notice state={report.isComplete ? "good" : "warn"}>
       <p>
@@ -97,7 +97,7 @@ function ImportNotice({ report, onClose }: { readonly report: ImportReport; read
 
 interface TransfersOptions {
   readonly prefix: ByteString;
-  readonly onImported: (report: ImportReport) => void;
+  readonly onImported: (report: WriteReport) => void;
 }
 
 function Transfers({ prefix, onImported }: TransfersOptions) {

@@ -1,8 +1,5 @@
-/** Plans the import of a file into a prefix, and writes exactly what was planned. Leased keys are always skipped. */
+/** Plans the import of a file into a prefix. Leased keys are always skipped. */
 import {
-  actionOf,
-  batchChanges,
-  guardRevision,
   hasPrefix,
   type KeyChange,
   type KeyFileFormat,
@@ -15,21 +12,11 @@ import {
   planImport,
   pruneProblem,
 } from "@etcd-ts/data";
-import { type Connection, explain, KeyValues } from "../../api/index.ts";
+import type { Connection } from "../../api/index.ts";
 import { type ByteString, fromArray, prefixRange, toArray } from "../../lib/byte-string.ts";
-import { counted, formatCount } from "../../lib/format.ts";
 import { shownText } from "../../lib/shown-text.ts";
 import { checkSize, readRecords, readRecordsOf, TransferError } from "./read-records.ts";
-
-/** The writes of an import, and the keys that it leaves alone. */
-export interface ImportPlan {
-  readonly fileName: string;
-  readonly changes: readonly KeyChange[];
-  readonly skipped: readonly { readonly key: Uint8Array; readonly reason: string }[];
-  readonly unchangedCount: number;
-  readonly isAtomic: boolean;
-  readonly warnings: readonly string[];
-}
+import type { Plan } from "./write-plan.ts";
 
 /** The settings of the import dialog. */
 export interface ImportChoices {
@@ -40,12 +27,6 @@ export interface ImportChoices {
   readonly prunes: boolean;
 }
 
-/** The account of what an import wrote, as a sentence for the user. */
-export interface ImportReport {
-  readonly text: string;
-  readonly isComplete: boolean;
-}
-
 interface ImportOptions extends ImportChoices {
   readonly file: File;
   readonly prefix: ByteString;
@@ -53,7 +34,7 @@ interface ImportOptions extends ImportChoices {
 }
 
 /** Validates the whole file and compares it with the cluster. Writes nothing. */
-export async function planFile(connection: Connection, options: ImportOptions): Promise<ImportPlan> {
+export async function planFile(connection: Connection, options: ImportOptions): Promise<Plan> {
   const { prefix, prunes, signal } = options;
   const { targets, outside, warnings } = await readFile(options);
 
@@ -71,60 +52,7 @@ export async function planFile(connection: Connection, options: ImportOptions): 
     else if (step.kind === "unchanged") unchangedCount++;
   }
 
-  const firstBatch = await batchChanges(changes).next();
-  const isAtomic = firstBatch.done === true || firstBatch.value.isOnly;
-  return { fileName: options.file.name, changes, skipped, unchangedCount, warnings, isAtomic };
-}
-
-interface WriteOptions {
-  readonly plan: ImportPlan;
-  readonly signal: AbortSignal;
-  readonly onEnded: (report: ImportReport) => void;
-}
-
-/**
- * Writes the planned changes in batches. Stops before a batch in which a key has changed since the plan was made. The
- * error reports how many keys were written, and so does `onEnded`.
- */
-export async function writePlan(connection: Connection, { plan, signal, onEnded }: WriteOptions): Promise<void> {
-  const { changes, fileName } = plan;
-  const keyValues = new KeyValues(connection);
-  let writtenCount = 0;
-
-  try {
-    for await (const batch of batchChanges(changes)) {
-      signal.throwIfAborted();
-      const writes = batch.changes.map((change) => ({
-        key: fromArray(change.key),
-        value: change.target && fromArray(change.target.value),
-        seenRevision: guardRevision(change),
-      }));
-
-      if (!(await keyValues.writeAll(writes)))
-        throw new TransferError("Another client changed a key after the preview.");
-      writtenCount += writes.length;
-    }
-  } catch (error) {
-    const progress = `The import stopped after ${formatCount(writtenCount)} of ${counted(changes.length, "change")}.`;
-    onEnded({ text: `${fileName}: ${progress} Import the file again to finish it.`, isComplete: false });
-    throw new TransferError(`${explain(error)} ${progress} The preview now shows what is left.`);
-  }
-
-  onEnded({ text: `Imported ${fileName}: ${tallyOf(plan)}.`, isComplete: true });
-}
-
-function tallyOf({ changes, unchangedCount, skipped }: ImportPlan): string {
-  const countOf = (action: string) => changes.filter((change) => actionOf(change) === action).length;
-  const counts = {
-    created: countOf("create"),
-    updated: countOf("update"),
-    deleted: countOf("delete"),
-    unchanged: unchangedCount,
-    skipped: skipped.length,
-  };
-  return Object.entries(counts)
-    .map(([name, count]) => `${formatCount(count)} ${name}`)
-    .join(", ");
+  return { kind: "import", subject: options.file.name, changes, skipped, unchangedCount, warnings };
 }
 
 async function readFile({ file, prefix, prunes, format, isNested, addsPrefix }: ImportOptions) {
