@@ -116,7 +116,7 @@ function Transfers({ prefix, onImported }: TransfersOptions) {
         </button>
       )}
       {dialog === "export" && <ExportDialog key={prefix} prefix={prefix} onClose={close} />}
-      {dialog === "import" && <ImportDialog prefix={prefix} onEnded={onImported} onClose={close} />}
+      {dialog === "import" && <ImportDialog key={prefix} prefix={prefix} onEnded={onImported} onClose={close} />}
     </>
   );
 }

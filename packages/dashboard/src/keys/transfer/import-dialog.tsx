@@ -3,6 +3,7 @@ import { keyFileFormats } from "@etcd-ts/data";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { ByteString } from "../../lib/byte-string.ts";
+import { bytesOfShown, shownText } from "../../lib/shown-text.ts";
 import { KeyText, useApp } from "../../ui/index.ts";
 import { type ImportChoices, planFile } from "./import-plan.ts";
 import { PlanDialog } from "./plan-dialog.tsx";
@@ -14,13 +15,13 @@ interface ImportDialogOptions {
   readonly onClose: () => void;
 }
 
-const defaults: ImportChoices = { format: undefined, isNested: false, addsPrefix: false, prunes: false };
+const defaults = { format: undefined, isNested: false, prunes: false };
 
 /** Lets the user choose a file and confirm its changes. */
 export function ImportDialog({ prefix, onEnded, onClose }: ImportDialogOptions) {
   const { connection } = useApp();
   const [file, setFile] = useState<File>();
-  const [choices, setChoices] = useState(defaults);
+  const [choices, setChoices] = useState<ImportChoices>({ ...defaults, filePrefix: prefix });
 
   return (
     <PlanDialog
@@ -48,7 +49,12 @@ interface ChoiceFieldsOptions {
 }
 
 function ChoiceFields({ prefix, choices, onChange }: ChoiceFieldsOptions) {
-  const checkbox = (name: "isNested" | "addsPrefix" | "prunes", label: ComponentChildren) => (
+  const [filePrefixText, setFilePrefixText] = useState(shownText(choices.filePrefix));
+  const typeFilePrefix = (text: string) => {
+    setFilePrefixText(text);
+    onChange({ ...choices, filePrefix: bytesOfShown(text) });
+  };
+  const checkbox = (name: "isNested" | "prunes", label: ComponentChildren) => (
     <label class="check">
       <input
         type="checkbox"
@@ -73,7 +79,17 @@ function ChoiceFields({ prefix, choices, onChange }: ChoiceFieldsOptions) {
         </select>
       </label>
       {checkbox("isNested", "Read nested maps and lists as paths (--nested)")}
-      {prefix !== "" && checkbox("addsPrefix", <>Put {shownPrefix} before each key of the file</>)}
+      <label>
+        <span>
+          Prefix in the file (--prefix), {prefix === "" ? "removed from each key" : <>replaced by {shownPrefix}</>}
+        </span>
+        <input
+          placeholder="None: import every key"
+          spellcheck={false}
+          value={filePrefixText}
+          onInput={(event) => typeFilePrefix(event.currentTarget.value)}
+        />
+      </label>
       {prefix !== "" && checkbox("prunes", <>Delete keys under {shownPrefix} that are not in the file</>)}
     </>
   );

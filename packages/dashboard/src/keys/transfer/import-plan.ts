@@ -22,8 +22,8 @@ import type { Plan } from "./write-plan.ts";
 export interface ImportChoices {
   readonly format: KeyFileFormat | undefined;
   readonly isNested: boolean;
-  /** Whether the prefix is put before each key. Otherwise it selects keys. */
-  readonly addsPrefix: boolean;
+  /** The prefix that selects keys of the file, and that the destination prefix replaces in each. */
+  readonly filePrefix: ByteString;
   readonly prunes: boolean;
 }
 
@@ -55,7 +55,7 @@ export async function planFile(connection: Connection, options: ImportOptions): 
   return { kind: "import", subject: options.file.name, changes, skipped, unchangedCount, warnings };
 }
 
-async function readFile({ file, prefix, prunes, format, isNested, addsPrefix }: ImportOptions) {
+async function readFile({ file, prefix, prunes, format, isNested, filePrefix }: ImportOptions) {
   checkSize(file.size);
   const content = new Uint8Array(await file.arrayBuffer());
   const keyFile = await openKeyFile(() => [content], { name: file.name, format, isNested }).catch((error: Error) => {
@@ -63,12 +63,12 @@ async function readFile({ file, prefix, prunes, format, isNested, addsPrefix }: 
   });
   checkSize(keyFile.totalBytes);
 
-  const move = { from: toArray(addsPrefix ? "" : prefix), to: toArray(prefix) };
+  const move = { from: toArray(filePrefix), to: toArray(prefix) };
   const targets: KeyRecord[] = [];
   const outside: KeyRecord[] = [];
   for await (const record of keyFile.records()) {
     if (!hasPrefix(record.key, move.from)) outside.push(record);
-    else targets.push(addsPrefix ? { ...record, key: prefixed(record.key, move) } : record);
+    else targets.push(filePrefix === prefix ? record : { ...record, key: renamed(record.key, move) });
   }
 
   const problem = targets.length === 0 ? "the file has no key with this prefix" : pruneProblem(keyFile, move.from);
@@ -76,7 +76,7 @@ async function readFile({ file, prefix, prunes, format, isNested, addsPrefix }: 
   return { targets, outside, warnings: keyFile.warnings };
 }
 
-function prefixed(key: Uint8Array, move: PrefixMove): Uint8Array {
+function renamed(key: Uint8Array, move: PrefixMove): Uint8Array {
   const moved = moveKey(key, move);
   const problem = moveProblem(key, move);
   if (problem === undefined) return moved;
