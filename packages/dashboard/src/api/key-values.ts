@@ -39,6 +39,12 @@ export interface RangeOptions {
   readonly isLinearizable?: boolean;
 }
 
+/** A key, and the revision at which to read it. */
+export interface KeyVersion {
+  readonly key: ByteString;
+  readonly revision: number;
+}
+
 /** Keys that were found, and the revision of the store. */
 export interface RangeResult {
   readonly found: readonly KeyValue[];
@@ -76,7 +82,10 @@ interface RawRange {
 interface RawTxn {
   readonly header: { readonly revision: string };
   readonly succeeded?: boolean;
-  readonly responses?: readonly { readonly response_range?: RawRange }[];
+  readonly responses?: readonly {
+    readonly response_range?: RawRange;
+    readonly response_delete_range?: { readonly deleted?: string };
+  }[];
 }
 
 /**
@@ -114,6 +123,13 @@ export class KeyValues {
     return { found: kvs.map(keyValueOf), count: Number(count), revision: Number(header?.revision ?? 0) };
   }
 
+  /** Reads each key at its own revision, in one transaction. Omits a key that did not exist then. */
+  async readAll(versions: readonly KeyVersion[], call: Pick<Call, "signal">): Promise<KeyValue[]> {
+    const success = versions.map(({ key, revision }) => ({ request_range: { key: btoa(key), revision } }));
+    const { responses = [] } = await this.#txn({ success }, call);
+    return responses.flatMap(({ response_range }) => response_range?.kvs ?? []).map(keyValueOf);
+  }
+
   /** Writes a key unless another client has changed it meanwhile. */
   put({ key, value, seenRevision, lease }: GuardedPut): Promise<GuardedResult> {
     const held = lease === "keep" ? { ignore_lease: true } : lease === undefined ? {} : { lease: decimalId(lease) };
@@ -126,15 +142,18 @@ export class KeyValues {
   }
 
   /**
-   * Deletes a range of keys unless one of them was written after `seenRevision`. Returns whether the range was deleted.
+   * Deletes a range of keys unless one of them was written after `seenRevision`. Returns the number of deleted keys
+   * and the store's revision afterwards, or undefined after such a write.
    */
-  async deleteRange({ key, rangeEnd, seenRevision }: GuardedRange): Promise<boolean> {
+  async deleteRange({ key, rangeEnd, seenRevision }: GuardedRange): Promise<Omit<RangeResult, "found"> | undefined> {
     const range = { key: btoa(key), range_end: btoa(rangeEnd) };
     const body = {
       compare: [{ ...range, target: "MOD", result: "LESS", mod_revision: String(seenRevision + 1) }],
       success: [{ request_delete_range: range }],
     };
-    return (await this.#txn(body)).succeeded === true;
+    const { header, succeeded, responses } = await this.#txn(body);
+    if (!succeeded) return undefined;
+    return { count: Number(responses?.[0]?.response_delete_range?.deleted ?? 0), revision: Number(header.revision) };
   }
 
   /**
@@ -167,8 +186,8 @@ export class KeyValues {
     return { isDone: false, present: present && keyValueOf(present) };
   }
 
-  #txn(body: object): Promise<RawTxn> {
-    return this.#connection.ask("api/v3/kv/txn", { body });
+  #txn(body: object, call: Pick<Call, "signal"> = {}): Promise<RawTxn> {
+    return this.#connection.ask("api/v3/kv/txn", { body, ...call });
   }
 }
 

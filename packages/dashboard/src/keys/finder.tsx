@@ -1,18 +1,18 @@
 /** The key browser: a choice of key space, a prefix field, and the tree of matching keys. */
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { moveTo } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { Choice, Notice, placeText, type RequestState, useApp } from "../ui/index.ts";
-import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
+import { Choice, placeText, type RequestState, useApp } from "../ui/index.ts";
+import { DeletedList } from "./deleted-list.tsx";
+import type { GoToKeys, KeySpace, MeasuredPrefix } from "./key-space.ts";
 import type { KeyTree } from "./key-tree.ts";
 import { Refusal } from "./refusal.tsx";
 import { SearchResults } from "./search-results.tsx";
-import { ExportDialog } from "./transfer/export-dialog.tsx";
-import { ImportDialog } from "./transfer/import-dialog.tsx";
-import type { WriteReport } from "./transfer/write-plan.ts";
 import { TreeView } from "./tree-view.tsx";
+import type { BulkAction } from "./use-bulk-actions.tsx";
 import { useMayChange } from "./use-may-change.ts";
 
 /** The prefix and the key that the key browser currently shows, and the callbacks that change them. */
@@ -20,7 +20,9 @@ export interface FinderOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;
   readonly chosen: ByteString;
-  readonly asked: RequestState<Extent>;
+  readonly asked: RequestState<MeasuredPrefix>;
+  /** Whether the deleted keys are listed in place of the tree. */
+  readonly showsDeleted: boolean;
   /** The most recent tree, which is shown until the tree for the current input has loaded. */
   readonly tree: KeyTree | undefined;
   /** A number that changes whenever the search is to be repeated. */
@@ -30,25 +32,31 @@ export interface FinderOptions {
   readonly onV2Login: (login: string) => void;
   readonly onAdd: () => void;
   readonly onRefresh: () => void;
-  readonly onRemoveAll: () => void;
+  readonly onBegin: (action: BulkAction) => void;
+  /** The notice that reports the outcome of the last bulk action. */
+  readonly notice: ComponentChildren;
 }
 
 const separators = ["/", ".", ":", ""] as const;
 
 /** Lets the user find a key by its name. */
-export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
-  const mayRemoveAll = useMayChange(space, prefix) && prefix !== space.normalize("");
+export function Finder(options: FinderOptions) {
+  const { space, prefix, chosen, asked, tree, showsDeleted, searchTurn, onGo } = options;
+  const mayChange = useMayChange(space, prefix);
   const [typed, setTyped] = useState("");
-  const [importReport, setImportReport] = useState<WriteReport>();
-  const text = space.name === "v3" ? bytesOfShown(typed) : "";
-  const isSearching = text !== "";
+
+  const isSearchable = space.name === "v3" && !showsDeleted;
+  const text = isSearchable ? bytesOfShown(typed) : "";
+  const showsTree = text === "" && !showsDeleted;
   const error = asked.error ?? tree?.error;
+  const choose = (key: ByteString) => onGo({ key });
+
   return (
     <section class="finder" aria-label="Find keys">
       <h1 class="unseen">Keys</h1>
-      <Tools space={space} {...others} />
+      <Tools {...options} />
       <PrefixField prefix={prefix} onType={(to) => onGo({ prefix: to })} />
-      {space.name === "v3" && (
+      {isSearchable && (
         <input
           type="search"
           aria-label="Key contains"
@@ -58,66 +66,55 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
       )}
-      {error !== undefined && <Refusal space={space} onV2Login={onV2Login} onGo={onGo} error={error} />}
-      {isSearching && error === undefined && (
-        <SearchResults prefix={prefix} text={text} turn={others.searchTurn} onChoose={(key) => onGo({ key })} />
+      {error !== undefined && <Refusal space={space} onV2Login={options.onV2Login} onGo={onGo} error={error} />}
+      {text !== "" && error === undefined && (
+        <SearchResults prefix={prefix} text={text} turn={searchTurn} onChoose={choose} />
       )}
-      {!isSearching && tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
-      {!isSearching && tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
-      {importReport !== undefined && <ImportNotice report={importReport} onClose={() => setImportReport(undefined)} />}
-      <footer>
-        {!isSearching && asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
-        <span class="spring" />
-        <button type="button" class="quiet" onClick={others.onRefresh}>
-          Refresh
-        </button>
-        {space.name === "v3" && !isSearching && <Transfers prefix={prefix} onImported={setImportReport} />}
-        {mayRemoveAll && !isSearching && tree !== undefined && tree.rows > 0 && (
-          <button type="button" class="danger" onClick={others.onRemoveAll}>
-            Delete all
-          </button>
-        )}
-      </footer>
+      {showsDeleted && error === undefined && (
+        <DeletedList
+          prefix={prefix}
+          refreshOn={[searchTurn, asked.value?.keys]}
+          onChoose={choose}
+          onRestore={mayChange ? (scope) => options.onBegin({ kind: "restore", scope }) : undefined}
+        />
+      )}
+      {showsTree && tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
+      {showsTree && tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={choose} />}
+      {options.notice}
+      <Footer {...options} showsTree={showsTree} />
     </section>
   );
 }
 
-function ImportNotice({ report, onClose }: { readonly report: WriteReport; readonly onClose: () => void }) {
-  return (
-    <Notice state={report.isComplete ? "good" : "warn"}>
-      <p>
-        {report.text}{" "}
-        <button type="button" class="link" onClick={onClose}>
-          Dismiss
-        </button>
-      </p>
-    </Notice>
-  );
+interface FooterOptions extends FinderOptions {
+  readonly showsTree: boolean;
 }
 
-interface TransfersOptions {
-  readonly prefix: ByteString;
-  readonly onImported: (report: WriteReport) => void;
-}
-
-function Transfers({ prefix, onImported }: TransfersOptions) {
+function Footer({ space, prefix, asked, tree, showsTree, showsDeleted, onGo, onRefresh, onBegin }: FooterOptions) {
   const { isReadOnly } = useApp();
-  const [dialog, setDialog] = useState<"export" | "import">();
-  const close = () => setDialog(undefined);
+  const mayRemoveAll = useMayChange(space, prefix) && prefix !== space.normalize("");
+  const isV3 = space.name === "v3";
+  const measured = asked.value;
+  const button = (label: string, onClick: () => void) => (
+    <button type="button" class="quiet" onClick={onClick}>
+      {label}
+    </button>
+  );
 
   return (
-    <>
-      <button type="button" class="quiet" onClick={() => setDialog("export")}>
-        Export
-      </button>
-      {!isReadOnly && (
-        <button type="button" class="quiet" onClick={() => setDialog("import")}>
-          Import
+    <footer>
+      {showsTree && measured?.keys !== undefined && counted(measured.keys, "key")}
+      <span class="spring" />
+      {button("Refresh", onRefresh)}
+      {isV3 && button(showsDeleted ? "Current keys" : "Deleted keys", () => onGo({ showsDeleted: !showsDeleted }))}
+      {isV3 && showsTree && button("Export", () => onBegin({ kind: "export", prefix }))}
+      {isV3 && showsTree && !isReadOnly && button("Import", () => onBegin({ kind: "import", prefix }))}
+      {mayRemoveAll && showsTree && tree !== undefined && tree.rows > 0 && (
+        <button type="button" class="danger" onClick={() => measured && onBegin({ kind: "delete", measured })}>
+          Delete all
         </button>
       )}
-      {dialog === "export" && <ExportDialog key={prefix} prefix={prefix} onClose={close} />}
-      {dialog === "import" && <ImportDialog key={prefix} prefix={prefix} onEnded={onImported} onClose={close} />}
-    </>
+    </footer>
   );
 }
 

@@ -90,7 +90,7 @@ export function keySpace2(connection: Connection, authorization: string | undefi
 
 /** Deletes each key conditionally and then its directory, because a recursive delete cannot have a condition. */
 function removalWith({ ask, list }: ReturnType<typeof requestsOf>): KeySpace["removeAll"] {
-  return async (prefix, { revision }, signal) => {
+  return async (prefix, { revision }, { signal } = {}) => {
     const listUnchanged = async () => {
       const { nodes, index } = await list(prefix, { recursive: true });
       const all = nodes.flatMap(contentsFirst);

@@ -58,14 +58,16 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const result = await keyValues.delete({ key, seenRevision: revision });
       if (!result.isDone) throw keyConflict(result.present && entryOf(result.present));
     },
-    removeAll: async (prefix, { revision: seenRevision }, signal) => {
+    removeAll: async (prefix, { revision: seenRevision }, { signal, onStep } = {}) => {
       const { key: first, rangeEnd } = prefixRange(prefix);
       for (let key: ByteString | undefined = first; key !== undefined; ) {
         const { found } = await keyValues.range({ key, rangeEnd, limit: removedAtOnce, form: "keys" }, { signal });
         // The next batch starts at the smallest possible key after the last key found.
         const next: ByteString | undefined = found.length < removedAtOnce ? undefined : `${found.at(-1)!.key}\0`;
-        const isDone = await keyValues.deleteRange({ key, rangeEnd: next ?? rangeEnd, seenRevision });
-        if (!isDone) throw prefixConflict(await measure(prefix));
+        const step = await keyValues.deleteRange({ key, rangeEnd: next ?? rangeEnd, seenRevision });
+        if (step === undefined) throw prefixConflict(await measure(prefix));
+        // A step without keys has no revision of its own: the one in its response belongs to another write.
+        if (step.count > 0) onStep?.(step);
         key = next;
       }
     },

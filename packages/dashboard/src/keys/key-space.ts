@@ -41,10 +41,29 @@ export interface Extent {
   readonly revision: number;
 }
 
+/** An extent, with the key space and the prefix that it describes. */
+export interface MeasuredPrefix extends Extent {
+  readonly space: KeySpace;
+  readonly prefix: ByteString;
+}
+
 /** The deletion of a key: its revision, and the version that it removed. */
 export interface Deletion {
   readonly revision: number;
   readonly lastVersion: Entry;
+}
+
+/** One transaction of the deletion of a prefix: its revision, and the number of keys that it deleted. */
+export interface RemovalStep {
+  readonly revision: number;
+  readonly count: number;
+}
+
+/** The options with which the caller cancels and follows the deletion of a prefix. */
+export interface RemovalOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Called after each step that can be undone. v2 has no history, and never calls it. */
+  readonly onStep?: (step: RemovalStep) => void;
 }
 
 /** Reads and changes the keys of either the v2 or the v3 API. A stale write throws a `ConflictError`. */
@@ -77,10 +96,14 @@ export interface KeySpace {
   /** Deletes a key, unless it has changed since it was read as `seen`. */
   remove(seen: Entry): Promise<void>;
   /** Deletes all keys with a prefix, in steps. It stops before a key that was created or changed since `seen`. */
-  removeAll(prefix: ByteString, seen: Extent, signal?: AbortSignal): Promise<void>;
+  removeAll(prefix: ByteString, seen: Extent, options?: RemovalOptions): Promise<void>;
   /** Returns the remaining time of a lease, which is 0 only if it has ended. Absent in v2. */
   leaseLeftMs?(lease: string): Promise<number>;
 }
 
-/** Navigates the keys view to another prefix, another selected key, or both. */
-export type GoToKeys = (to: { readonly prefix?: ByteString; readonly key?: ByteString }) => void;
+/** Navigates the keys view to another prefix or selected key, or between the tree and the deleted keys. */
+export type GoToKeys = (to: {
+  readonly prefix?: ByteString;
+  readonly key?: ByteString;
+  readonly showsDeleted?: boolean;
+}) => void;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { Connection } from "../api/index.ts";
 import type { ConflictError } from "./conflict-error.ts";
-import type { Entry } from "./key-space.ts";
+import type { Entry, RemovalStep } from "./key-space.ts";
 import { keySpace2 } from "./key-space-2.ts";
 import { keySpace3 } from "./key-space-3.ts";
 
@@ -95,6 +95,16 @@ test("the v3 key space deletes a prefix in batches, and stops at a batch that an
     ],
   );
   assert.equal(pieces[0].compare[0].mod_revision, "9");
+});
+
+test("the v3 key space reports a step of a deletion only if it deleted keys", async () => {
+  const steps: RemovalStep[] = [];
+  for (const response of [{}, { deleted: "2" }]) {
+    const txn = { header: { revision: "9" }, succeeded: true, responses: [{ response_delete_range: response }] };
+    const space = keySpace3(memberWith({ txn: { json: txn } }).connection, "/");
+    await space.removeAll("a/", { keys: 2, revision: 8 }, { onStep: (step) => steps.push(step) });
+  }
+  assert.deepEqual(steps, [{ revision: 9, count: 2 }]);
 });
 
 test("the v2 key space deletes a prefix key by key, and reports a key that changed just before its turn", async () => {

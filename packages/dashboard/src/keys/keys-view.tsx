@@ -9,12 +9,12 @@ import { bytesOfShown, shownText } from "../lib/shown-text.ts";
 import { KeyText, type Place, placeText, useApp, useRequest } from "../ui/index.ts";
 import { Finder } from "./finder.tsx";
 import { KeyPane } from "./key-pane.tsx";
-import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
+import type { Extent, GoToKeys, KeySpace, MeasuredPrefix } from "./key-space.ts";
 import { keySpace2 } from "./key-space-2.ts";
 import { keySpace3 } from "./key-space-3.ts";
 import { KeyTree } from "./key-tree.ts";
 import { NewKey } from "./new-key.tsx";
-import { RemoveAll } from "./remove-all.tsx";
+import { useBulkActions } from "./use-bulk-actions.tsx";
 
 /** Returns the URL fragment that selects a key and lists the other keys in its folder. */
 export function placeOfKey(key: ByteString): string {
@@ -28,7 +28,6 @@ export function KeysView({ place }: { readonly place: Place }) {
   const [separator, setSeparator] = useState("/");
   const [v2Login, setV2Login] = useState<string>();
   const [isAdding, setAdding] = useState(false);
-  const [removing, setRemoving] = useState<MeasuredTree>();
   const isV2 = place.part === "v2";
   const space = useMemo(
     () => (isV2 ? keySpace2(connection, v2Login) : keySpace3(connection, separator)),
@@ -36,13 +35,19 @@ export function KeysView({ place }: { readonly place: Place }) {
   );
   const [typed, chosen] = ["prefix", "key"].map((name) => bytesOfShown(place.about.get(name) ?? ""));
   const prefix = space.normalize(typed!);
+  const showsDeleted = !isV2 && place.about.has("deleted");
   const go: GoToKeys = (to) => {
-    const about = { prefix, key: chosen!, ...to };
-    const text = placeText(`keys/${space.name}`, { prefix: shownText(about.prefix), key: shownText(about.key) });
+    const about = { prefix, key: chosen!, showsDeleted, ...to };
+    const text = placeText(`keys/${space.name}`, {
+      prefix: shownText(about.prefix),
+      key: shownText(about.key),
+      deleted: about.showsDeleted ? "1" : undefined,
+    });
     // Typing replaces the history entry, so that Back does not step through each letter.
     moveTo(text, { replace: to.key === undefined });
   };
   const { tree, asked, again, onCount, searchTurn } = useTree(space, prefix);
+  const bulk = useBulkActions(space, again);
   useV2Instead(place.part === "" && place.about.size === 0 && asked.value?.keys === 0 && !isAdding);
   const created = (key: ByteString) => {
     onCount(key, 1);
@@ -57,7 +62,9 @@ export function KeysView({ place }: { readonly place: Place }) {
         tree={tree}
         searchTurn={searchTurn}
         onRefresh={again}
-        onRemoveAll={() => setRemoving(asked.value)}
+        onBegin={bulk.begin}
+        notice={bulk.notice}
+        showsDeleted={showsDeleted}
         chosen={chosen!}
         onGo={go}
         onSeparator={setSeparator}
@@ -75,15 +82,7 @@ export function KeysView({ place }: { readonly place: Place }) {
       ) : (
         <p class="empty pane">Select a key to see its value, history and time to live (TTL).</p>
       )}
-      {removing !== undefined && (
-        <RemoveAll
-          space={removing.space}
-          prefix={removing.prefix}
-          extent={removing}
-          onClose={() => setRemoving(undefined)}
-          onRemoved={again}
-        />
-      )}
+      {bulk.dialog}
       {isAdding && <NewKey space={space} prefix={prefix} onClose={() => setAdding(false)} onCreated={created} />}
     </div>
   );
@@ -108,14 +107,9 @@ function useV2Instead(isWanted: boolean): void {
 /** How often to poll for changed keys. */
 const lookMs = 2_000;
 
-/**
- * A `KeyTree`, together with the key space and prefix that it shows, and the key count and revision at the last
- * refresh.
- */
-interface MeasuredTree extends Extent {
+/** A `KeyTree`, together with what it shows as of its last refresh. */
+interface MeasuredTree extends MeasuredPrefix {
   readonly tree: KeyTree;
-  readonly space: KeySpace;
-  readonly prefix: ByteString;
 }
 
 /**

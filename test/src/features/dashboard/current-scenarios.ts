@@ -1,22 +1,7 @@
 /** Scenarios in which the page must follow changes of keys, permissions and the connection, and fit a phone. */
 import assert from "node:assert/strict";
 import { goTo, rowWith } from "./browser.ts";
-import { button, poll, type Story, story } from "./story.ts";
-
-/** Enables authentication, and logs in as a user who may read the prefix `mine/`. */
-async function logInAsReader({ page, etcdctl }: Story): Promise<void> {
-  for (const name of ["root", "ann"])
-    for (const line of [`user add ${name}:pw`, `role add ${name}`, `user grant-role ${name} ${name}`])
-      await etcdctl(line);
-  await etcdctl("role grant-permission ann read mine/ --prefix");
-  await etcdctl("auth enable");
-
-  await poll(page, button(page, "Log in"));
-  await page.getByLabel("User", { exact: true }).fill("ann");
-  await page.getByLabel("Password").fill("pw");
-  await button(page, "Log in").click();
-  await page.getByRole("button", { name: /Log out/ }).waitFor();
-}
+import { button, logInAsReader, poll, story } from "./story.ts";
 
 export const currentScenarios = [
   story("current: Refresh repeats a search", async ({ page, put }) => {

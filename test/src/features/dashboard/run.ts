@@ -20,6 +20,7 @@ import { manyKeysScenario } from "./many-keys-scenario.ts";
 import { operationsScenario } from "./operations-scenario.ts";
 import { takeShots } from "./take-shots.ts";
 import { troubleScenario } from "./trouble-scenario.ts";
+import { undoScenarios } from "./undo-scenarios.ts";
 import { usersScenario } from "./users-scenario.ts";
 import { webSocketScenario } from "./websocket-scenario.ts";
 
@@ -28,6 +29,7 @@ const scenarios = [
   keysScenario,
   ...conflictScenarios,
   ...currentScenarios,
+  ...undoScenarios,
   formsScenario,
   dataScenario,
   usersScenario,

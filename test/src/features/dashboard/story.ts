@@ -10,7 +10,7 @@ import type { Scenario, ScenarioParts } from "./scenario.ts";
 export interface Story extends Pick<ScenarioParts, "shoot"> {
   readonly page: Page;
   /** Runs etcdctl, and returns its output. */
-  readonly etcdctl: (line: string) => Promise<string>;
+  readonly etcdctl: (line: string, stdin?: string) => Promise<string>;
   /** Sends a request to a path below `/v2/`. */
   readonly v2: (method: string, path: string, body?: object) => Promise<Response>;
   readonly put: (space: "v2" | "v3", key: string, value: string) => Promise<unknown>;
@@ -18,9 +18,9 @@ export interface Story extends Pick<ScenarioParts, "shoot"> {
 }
 
 function clientOf(endpoint: string): Omit<Story, "page" | "shoot"> {
-  const etcdctl: Story["etcdctl"] = async (line) => {
+  const etcdctl: Story["etcdctl"] = async (line, stdin = "") => {
     const flags = ["--endpoints", endpoint, "--user", "root:pw", "--command-timeout=60s", "--dial-timeout=60s"];
-    const { code, stdout, stderr } = await runInProcess({ args: [...flags, ...line.split(" ")], stdin: "" });
+    const { code, stdout, stderr } = await runInProcess({ args: [...flags, ...line.split(" ")], stdin });
     assert.equal(code, 0, stderr);
     return Buffer.from(stdout).toString();
   };
@@ -44,10 +44,10 @@ function clientOf(endpoint: string): Omit<Story, "page" | "shoot"> {
   };
 }
 
-/** Returns a scenario that runs `steps` on the dashboard of a new server. */
-export function story(title: string, steps: (story: Story) => Promise<void>): Scenario {
+/** Returns a scenario that runs `steps` on the dashboard of a new server, which gets `flags`. */
+export function story(title: string, steps: (story: Story) => Promise<void>, flags: readonly string[] = []): Scenario {
   const run: Scenario["run"] = async ({ browser, binary, shoot }) => {
-    const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4"] });
+    const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4", ...flags] });
     try {
       const watched = await openPage(browser, `http://${server.endpoint}/dashboard/`);
       await steps({ page: watched.page, shoot, ...clientOf(server.endpoint) });
@@ -73,4 +73,19 @@ export function confirm(page: Page, name: string): Promise<void> {
 export async function poll(page: Page, outcome: Locator): Promise<void> {
   await page.evaluate(`document.dispatchEvent(new Event("visibilitychange"))`);
   await outcome.waitFor();
+}
+
+/** Enables authentication, and logs in as a user who may read the prefix `mine/`. */
+export async function logInAsReader({ page, etcdctl }: Story): Promise<void> {
+  for (const name of ["root", "ann"])
+    for (const line of [`user add ${name}:pw`, `role add ${name}`, `user grant-role ${name} ${name}`])
+      await etcdctl(line);
+  await etcdctl("role grant-permission ann read mine/ --prefix");
+  await etcdctl("auth enable");
+
+  await poll(page, button(page, "Log in"));
+  await page.getByLabel("User", { exact: true }).fill("ann");
+  await page.getByLabel("Password").fill("pw");
+  await button(page, "Log in").click();
+  await page.getByRole("button", { name: /Log out/ }).waitFor();
 }

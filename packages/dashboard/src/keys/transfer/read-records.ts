@@ -1,11 +1,11 @@
 /** Reads a range of keys at one revision, page by page, as the `KeyRecord`s of `@etcd-ts/data`. */
 import { type KeyRecord, type KeySpan, readAround, type SpanReader } from "@etcd-ts/data";
-import { type Connection, type KeyValue, KeyValues, RequestError } from "../../api/index.ts";
+import { type Connection, type KeyValue, KeyValues, type KeyVersion, RequestError } from "../../api/index.ts";
 import { type ByteString, fromArray, toArray } from "../../lib/byte-string.ts";
 import { formatBytes } from "../../lib/format.ts";
 
 /**
- * Maximum number of bytes that an export or import holds in the browser's memory. `etcdctl` streams, and has no such
+ * Maximum number of bytes that an export, import or restore holds in the browser's memory. `etcdctl` has no such
  * limit.
  */
 const transferBytesMax = 64 * 1024 * 1024;
@@ -14,7 +14,7 @@ const pageKeys = 128;
 /** The memory that a key needs in addition to its name and value. */
 export const recordOverheadBytes = 256;
 
-/** The error that stops an export or import. The message is a sentence for the user. */
+/** The error that stops an export, import or restore. The message is a sentence for the user. */
 export class TransferError extends Error {
   override readonly name = "TransferError";
 }
@@ -93,6 +93,25 @@ export async function readRecordsOf(
   for await (const record of readAround(reader, wanted)) {
     records.push(record);
     bytes += record.key.length + record.value.length;
+    checkSize(bytes);
+  }
+  return records;
+}
+
+/** Returns the record that each key had at its revision, in the order of `versions`. */
+export async function readVersions(
+  connection: Connection,
+  { versions, signal }: { readonly versions: readonly KeyVersion[]; readonly signal: AbortSignal },
+): Promise<KeyRecord[]> {
+  const keyValues = new KeyValues(connection);
+  const records: KeyRecord[] = [];
+  let bytes = 0;
+
+  for (let at = 0; at < versions.length; at += pageKeys) {
+    for (const one of await keyValues.readAll(versions.slice(at, at + pageKeys), { signal })) {
+      records.push(recordOf(one));
+      bytes += one.key.length + one.value.length + recordOverheadBytes;
+    }
     checkSize(bytes);
   }
   return records;
