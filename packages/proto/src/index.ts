@@ -6,7 +6,7 @@
 // The `write` and `sizeOf` functions assemble messages from encoded parts. They write backward: each value ends at
 // `end`, and its start offset is returned.
 export { allMethods } from "./all-methods.ts";
-export { joined, successor } from "./bytes.ts";
+export { binaryBytes, binaryText, compareBytes, joined, successor } from "./bytes.ts";
 export {
   allocateBytes,
   DecodeError,
@@ -61,14 +61,16 @@ export {
 export * from "./generated/index.ts";
 export * from "./go/index.ts";
 export { isGoClient } from "./go-client.ts";
+export { KeyWalk, patternBytesMax, type WalkStep } from "./key-walk.ts";
 export {
+  isSerializableRead,
   type MethodRules,
   methodRulesOf,
   needsQuorum,
   type RequestKind,
   type ServiceName,
 } from "./method-table.ts";
-export { keysBelow, prefixEnd } from "./prefix-end.ts";
+export { isBefore, isOpenEnd, keysBelow, prefixEnd } from "./prefix-end.ts";
 export { isQuorumProbe, quorumProbe } from "./quorum-probe.ts";
 export {
   type InternalRequestField,

@@ -42,7 +42,7 @@ export interface MethodRules {
   /** Set if the method accepts a local token, which a member issues while it is isolated from the cluster. */
   readonly allowsLocalLogin?: true;
   /**
-   * Set if a learner serves every call of the method. Not set for Range, which a learner serves only if serializable.
+   * Set if a learner serves every call of the method. Not set for reads, which it serves only if serializable.
    */
   readonly allowsLearner?: true;
   /** Set if a call waits until another client releases a lock or resigns. */
@@ -74,6 +74,10 @@ const forwarded = { isForwarded: true } as const;
 const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodRules> } = {
   Backup: {
     Status: { permission: "root", kind: "admin", ...reads, ...local, ...forwarded },
+  },
+  Browse: {
+    List: { permission: "handler", kind: "read", ...reads, allowsLocalLogin: true },
+    History: { permission: "handler", kind: "read", ...reads, allowsLocalLogin: true },
   },
   Doctor: {
     Examine: {
@@ -273,11 +277,20 @@ export function methodRulesOf(path: string): MethodRules {
   return rulesByPath.get(path) ?? strictest;
 }
 
+const unaryReads = new Map<string, { decode(message: Uint8Array): { readonly serializable: boolean } }>(
+  [services.KV.Range, services.Browse.List, services.Browse.History].map(({ path, request }) => [path, request]),
+);
+
+/** Returns whether an encoded request is a unary, serializable read of keys. Throws if such a read is malformed. */
+export function isSerializableRead(path: string, message: Uint8Array): boolean {
+  return unaryReads.get(path)?.decode(message).serializable === true;
+}
+
 /** Returns whether a member needs a quorum to serve an encoded request. A malformed read needs none. */
 export function needsQuorum(path: string, message: Uint8Array): boolean {
   try {
-    const isRange = path === services.KV.Range.path || path === services.KV.RangeStream.path;
-    if (isRange) return !RangeRequest.decode(message).serializable;
+    if (path === services.KV.RangeStream.path) return !RangeRequest.decode(message).serializable;
+    if (isSerializableRead(path, message)) return false;
     if (path === services.Cluster.MemberList.path) return MemberListRequest.decode(message).linearizable;
     if (path !== services.KV.Txn.path) return methodRulesOf(path).isLocal !== true;
 

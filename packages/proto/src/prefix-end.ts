@@ -1,4 +1,5 @@
 /** Converts a key prefix to the range end of a request, for the server and all clients. */
+import { compareBytes } from "./bytes.ts";
 
 /**
  * Returns the first key after all keys with a prefix. If there is none, returns a single zero byte, which means no
@@ -17,4 +18,14 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 /** Returns the `key` and `rangeEnd` with which a request selects all keys that have a prefix. */
 export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
+}
+
+/** Returns whether a range end means that there is no upper bound. */
+export function isOpenEnd(rangeEnd: Uint8Array): boolean {
+  return rangeEnd.length === 1 && rangeEnd[0] === 0;
+}
+
+/** Returns whether a key sorts before a range end, which must not be empty. */
+export function isBefore(key: Uint8Array, rangeEnd: Uint8Array): boolean {
+  return isOpenEnd(rangeEnd) || compareBytes(key, rangeEnd) < 0;
 }

@@ -3,6 +3,7 @@
  */
 import {
   type DeleteRangeResponse,
+  type KeyValue,
   type MethodInfo,
   type PutRequest,
   type PutResponse,
@@ -29,7 +30,7 @@ import type { Namespace } from "./namespace.ts";
 import type { RangeCache } from "./range-cache.ts";
 import type { ReadOrder } from "./read-order.ts";
 
-const { KV } = services;
+const { Browse, KV } = services;
 
 /** Dependencies of the proxy's KV service. */
 export interface KvProxyParts extends ForwardParts {
@@ -39,7 +40,7 @@ export interface KvProxyParts extends ForwardParts {
   readonly order: ReadOrder | undefined;
 }
 
-/** Serves the methods of the KV service whose requests contain keys. */
+/** Serves the methods of the KV and Browse services whose requests contain keys. */
 export class KvProxy {
   readonly #parts: KvProxyParts;
 
@@ -53,6 +54,7 @@ export class KvProxy {
       inward: (response) => this.#ownDelete(response),
     });
     this.#serveWrite(KV.Txn, { outward: (request) => this.#txn(request), inward: (txn) => this.#ownTxn(txn) });
+    this.#serveBrowse();
 
     if (namespace.isRoot && parts.order === undefined) forwardStream(parts, KV.RangeStream);
     else {
@@ -62,6 +64,34 @@ export class KvProxy {
         inward: ({ rangeResponse }) => ({ rangeResponse: rangeResponse && this.#ownRange(rangeResponse) }),
       });
     }
+  }
+
+  #serveBrowse(): void {
+    const { namespace, order } = this.#parts;
+    const own = (key: Uint8Array) => (key.length === 0 ? key : namespace.ownKeyOf(key));
+    const ownPair = (kv: KeyValue | undefined) => kv && namespace.ownPairOf(kv);
+    const consistency = order === undefined ? {} : { serializable: false };
+
+    translateUnary(this.#parts, {
+      method: Browse.List,
+      outward: (request) => {
+        const { prefix, from } = request;
+        return { ...request, ...consistency, prefix: namespace.nameOf(prefix), from: namespace.nameOf(from) };
+      },
+      inward: (page) => {
+        order?.observe(page.header);
+        const items = page.items.map(({ kv, folder, count }) => ({ kv: ownPair(kv), folder: own(folder), count }));
+        return { ...page, items, next: own(page.next) };
+      },
+    });
+    translateUnary(this.#parts, {
+      method: Browse.History,
+      outward: (request) => ({ ...request, ...consistency, key: namespace.keyOf(request.key) }),
+      inward: (page) => {
+        order?.observe(page.header);
+        return { ...page, events: page.events.map((event) => ({ ...event, kv: ownPair(event.kv) })) };
+      },
+    });
   }
 
   /**

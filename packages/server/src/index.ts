@@ -9,7 +9,6 @@ export type {
   AlarmReport,
   ChangeReport,
   ChangesReport,
-  ChildReport,
   ClusterEvent,
   ClusterReport,
   FigureName,

@@ -73,6 +73,32 @@ export interface GuardedWrite extends Pick<GuardedPut, "key" | "seenRevision"> {
   readonly value: ByteString | undefined;
 }
 
+interface ListOptions extends Record<"prefix" | "delimiter" | "from", ByteString> {
+  readonly limit: number;
+}
+
+interface ListItem {
+  readonly key: ByteString;
+  readonly count: number;
+  readonly isFolder: boolean;
+}
+
+interface HistoryPage {
+  readonly changes: readonly KeyValue[];
+  /** The revision at which the next page begins; 0 if there is none. */
+  readonly next: number;
+}
+
+interface RawList {
+  readonly items?: readonly { readonly kv?: RawKeyValue; readonly folder?: string; readonly count?: string }[];
+  readonly next?: string;
+}
+
+interface RawHistory {
+  readonly events?: readonly { readonly kv: RawKeyValue }[];
+  readonly next?: string;
+}
+
 interface RawRange {
   readonly header?: { readonly revision?: string };
   readonly kvs?: readonly RawKeyValue[];
@@ -128,6 +154,28 @@ export class KeyValues {
     const success = versions.map(({ key, revision }) => ({ request_range: { key: btoa(key), revision } }));
     const { responses = [] } = await this.#txn({ success }, call);
     return responses.flatMap(({ response_range }) => response_range?.kvs ?? []).map(keyValueOf);
+  }
+
+  /** Lists one page of the keys and folders below a prefix, without values. */
+  async list({ prefix, delimiter, from, limit }: ListOptions): Promise<{ items: ListItem[]; isLast: boolean }> {
+    const bytes = { prefix: btoa(prefix), delimiter: btoa(delimiter), from: btoa(from) };
+    const body = { ...bytes, limit, keys_only: true, serializable: true };
+    const { items = [], next } = await this.#connection.ask<RawList>("api/v3/browse/list", { body });
+    return {
+      items: items.map(({ kv, folder = "", count = "1" }) => ({
+        key: atob(kv?.key ?? folder),
+        count: Number(count),
+        isFolder: kv === undefined,
+      })),
+      isLast: next === undefined,
+    };
+  }
+
+  /** Returns one page of a key's changes up to a revision, newest first. A deletion has version 0. */
+  async history(key: ByteString, page: { revision: number; limit: number }): Promise<HistoryPage> {
+    const body = { key: btoa(key), ...page, serializable: true };
+    const { events = [], next = "0" } = await this.#connection.ask<RawHistory>("api/v3/browse/history", { body });
+    return { changes: events.map(({ kv }) => keyValueOf(kv)), next: Number(next) };
   }
 
   /** Writes a key unless another client has changed it meanwhile. */

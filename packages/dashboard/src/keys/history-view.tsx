@@ -1,7 +1,4 @@
-/**
- * The revisions of a key, newest first, each with its change. They are fetched one at a time, because a Range request
- * returns only one version of a key.
- */
+/** The revisions of a key, newest first, each with its change. */
 import { useEffect, useState } from "preact/hooks";
 import { RequestError } from "../api/index.ts";
 import { formatBytes, formatCount } from "../lib/format.ts";
@@ -9,26 +6,20 @@ import { ErrorNotice, Notice } from "../ui/index.ts";
 import { DifferenceView } from "./difference-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
 
-const stepLength = 10;
-
 /** The revisions loaded so far, and whether there may be more. */
 interface Found {
   readonly entries: readonly Entry[];
-  readonly end: "more" | "created" | "compacted" | unknown;
+  readonly end: "more" | "oldest" | unknown;
 }
 
-/** Loads up to `stepLength` older versions of the key, and returns them appended to `known`. */
+/** Loads some older versions of the key, and returns them appended to `known`. */
 async function olderThan(space: KeySpace, known: readonly Entry[]): Promise<Found> {
-  const entries = [...known];
+  const { key, revision } = known.at(-1)!;
   try {
-    for (let step = 0; step < stepLength; step++) {
-      const before = await space.before!(entries.at(-1)!);
-      if (before === undefined) return { entries, end: "created" };
-      entries.push(before);
-    }
-    return { entries, end: "more" };
+    const { entries, next } = await space.versions!(key, revision - 1);
+    return { entries: [...known, ...entries], end: next === 0 ? "oldest" : "more" };
   } catch (error) {
-    return { entries, end: error instanceof RequestError && error.failure === "compacted" ? "compacted" : error };
+    return { entries: known, end: error instanceof RequestError && error.failure === "compacted" ? "oldest" : error };
   }
 }
 
@@ -86,7 +77,7 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
           </div>
         )}
         {isKnown && <DifferenceView name={entry.key} before={before?.value} after={chosen.value} />}
-        {!isKnown && end === "compacted" && (
+        {!isKnown && end === "oldest" && (
           <>
             <Notice state="none">
               The history before revision {formatCount(chosen.revision)} was compacted. Value at this revision:

@@ -193,7 +193,7 @@ function Tools({ space, entry, part, setPart, onBegin }: ToolsOptions) {
   const mayChange = useMayChange(space, entry.key);
   return (
     <div class="toolbar">
-      {space.before !== undefined && (
+      {space.versions !== undefined && (
         <Choice
           name="Show"
           choices={[

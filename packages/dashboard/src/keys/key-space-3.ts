@@ -1,17 +1,13 @@
-/**
- * Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the
- * JSON gateway.
- */
-import type { ChildReport } from "@etcd-ts/server";
-import { type Connection, type KeyValue, KeyValues, Leases, RequestError } from "../api/index.ts";
-import { type ByteString, prefixRange } from "../lib/byte-string.ts";
-import type { Child } from "./child-list.ts";
+/** Implements `KeySpace` for the v3 API, through the JSON gateway. */
+import { type Connection, type KeyValue, KeyValues, Leases } from "../api/index.ts";
+import { type ByteString, endOfPrefix, prefixRange, utf8Bytes } from "../lib/byte-string.ts";
 import { keyConflict, prefixConflict } from "./conflict-error.ts";
-import type { Deletion, Entry, KeySpace, Lifetime } from "./key-space.ts";
+import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
 /** The number of keys deleted per request. A much larger delete would delay other clients. */
 const removedAtOnce = 5_000;
+const changesAtOnce = 10;
 
 /** Returns the v3 key space. `separator` ends a folder's name; if it is empty, there are no folders. */
 export function keySpace3(connection: Connection, separator: string): KeySpace {
@@ -29,7 +25,7 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
     name: "v3",
     normalize: (prefix) => prefix,
     separator,
-    load: childrenFrom(connection, separator),
+    load: childrenFrom(connection, utf8Bytes(separator)),
     measure,
     read: async (key) => {
       const [found] = (await keyValues.range({ key })).found;
@@ -43,7 +39,7 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const seconds = await leases.secondsLeft(lease);
       return seconds < 0 ? 0 : Math.max(1, seconds) * 1000;
     },
-    ...historyFrom(connection),
+    ...historyFrom(keyValues),
     countBefore: async (prefix, key) =>
       (await keyValues.range({ key: prefixRange(prefix).key, rangeEnd: key, form: "count" })).count,
     write: async ({ key, value, seen, lifetime }) => {
@@ -78,48 +74,42 @@ function entryOf({ modRevision, createRevision, ...others }: KeyValue): Entry {
   return { ...others, revision: modRevision, createdRevision: createRevision, expiresMs: undefined };
 }
 
-/**
- * Reads earlier versions of a key. The member finds a deletion in its key index, so the cost does not depend on other
- * keys.
- */
-function historyFrom(connection: Connection): Required<Pick<KeySpace, "before" | "lastDeletion">> {
-  const keyValues = new KeyValues(connection);
-
-  const versionAt = async (key: ByteString, revision: number): Promise<Entry | undefined> => {
-    const [found] = (await keyValues.range({ key, revision })).found;
-    return found && entryOf(found);
-  };
-
-  const deletionUpTo = async (key: ByteString, newest: number): Promise<Deletion | undefined> => {
-    const query = new URLSearchParams({ key: btoa(key), revision: String(newest) });
-    const { revision } = await connection.ask<{ readonly revision: number | null }>(`api/deletion?${query}`);
-    if (revision === null) return undefined;
-
-    const lastVersion = await versionAt(key, revision - 1);
-    return lastVersion && { revision, lastVersion };
-  };
-
+function historyFrom(keyValues: KeyValues): Required<Pick<KeySpace, "versions" | "lastDeletion">> {
   return {
-    before: async ({ key, revision }) =>
-      (await versionAt(key, revision - 1)) ?? (await deletionUpTo(key, revision - 1))?.lastVersion,
-    lastDeletion: (key) =>
-      deletionUpTo(key, Number.MAX_SAFE_INTEGER).catch((error: unknown) => {
-        if (error instanceof RequestError && error.failure === "compacted") return undefined;
-        throw error;
-      }),
+    async versions(key, revision) {
+      const { changes, next } = await keyValues.history(key, { revision, limit: changesAtOnce });
+      return { entries: changes.filter(({ version }) => version > 0).map(entryOf), next };
+    },
+    async lastDeletion(key) {
+      const [deletion, put] = (await keyValues.history(key, { revision: 0, limit: 2 })).changes;
+      if (deletion?.version !== 0 || put === undefined) return undefined;
+      return { revision: deletion.modRevision, lastVersion: entryOf(put) };
+    },
   };
 }
 
-function childrenFrom(connection: Connection, separator: string): LoadChildren {
+function childrenFrom(connection: Connection, delimiter: ByteString): LoadChildren {
+  /** Returns the first key after a name, or undefined if there is none. */
+  const behind = (prefix: ByteString, name: ByteString) => {
+    const next = delimiter !== "" && name.endsWith(delimiter) ? endOfPrefix(prefix + name) : `${prefix}${name}\0`;
+    return next === "\0" && prefix + name !== "" ? undefined : next;
+  };
+
+  /** Returns the beginning of the name that holds the key at an offset, or undefined if there is no such key. */
+  const nameAt = async (prefix: ByteString, offset: number) => {
+    const query = new URLSearchParams({ prefix: btoa(prefix), offset: String(offset) });
+    const { key } = await connection.ask<{ readonly key: string | null }>(`api/key-at?${query}`);
+    if (key === null) return undefined;
+    const end = delimiter === "" ? -1 : atob(key).indexOf(delimiter, prefix.length);
+    return atob(key).slice(0, end < 0 ? undefined : end + delimiter.length);
+  };
+
   return async ({ prefix, after, offset, limit }) => {
-    const query = new URLSearchParams({ prefix: btoa(prefix), separator, limit: String(limit) });
-    if (offset !== undefined) query.set("offset", String(offset));
-    else if (after !== undefined) query.set("after", btoa(after));
-    const response = await connection.ask<readonly ChildReport[]>(`api/children?${query}`);
-    const children = response.map(({ name, count }): Child => {
-      const bytes = atob(name);
-      return { name: bytes, count, isFolder: separator !== "" && bytes.endsWith(separator) };
-    });
-    return { children, isLast: response.length < limit };
+    const afterName = after === undefined ? prefix : behind(prefix, after);
+    const from = offset === undefined ? afterName : await nameAt(prefix, offset);
+    if (from === undefined) return { children: [], isLast: true };
+
+    const { items, isLast } = await new KeyValues(connection).list({ prefix, delimiter, from, limit });
+    return { children: items.map(({ key, ...rest }) => ({ name: key.slice(prefix.length), ...rest })), isLast };
   };
 }

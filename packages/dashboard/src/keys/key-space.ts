@@ -83,10 +83,10 @@ export interface KeySpace {
   /** Returns the revision of a key's last change, or 0 if the key does not exist. */
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
   /**
-   * Returns the version of the key that precedes `entry`, also across a deletion. v2 has no history, and omits this
-   * method.
+   * Returns some versions of a key up to a revision, newest first, and the revision of the next page, or 0 if there is
+   * none. v2 has no history, and omits this method.
    */
-  readonly before?: (entry: Entry) => Promise<Entry | undefined>;
+  readonly versions?: (key: ByteString, revision: number) => Promise<{ entries: Entry[]; next: number }>;
   /** Returns the key's last deletion, or undefined if the history has none. v2 omits this method. */
   readonly lastDeletion?: (key: ByteString) => Promise<Deletion | undefined>;
   /** Counts the keys below a prefix that sort before `key`. v2 lists a folder whole, and omits this method. */

@@ -34,16 +34,21 @@ const seen: Entry = {
 };
 
 test("the v3 key space lists names after a given name, or from an offset", async () => {
-  const { connection, requests } = memberWith({ children: { json: [{ name: btoa("b/"), count: 12 }] } });
+  const page = { items: [{ folder: btoa("a/b/"), count: "12" }, { kv: { key: btoa("a/c") } }], next: btoa("a/d") };
+  const { connection, requests } = memberWith({ list: { json: page }, "key-at": { json: { key: btoa("a/b/7") } } });
   const { load } = keySpace3(connection, "/");
-  const found = await load({ prefix: "a/", after: "a", offset: undefined, limit: 1 });
-  assert.deepEqual(found, { children: [{ name: "b/", count: 12, isFolder: true }], isLast: false });
+  assert.deepEqual(await load({ prefix: "a/", after: "a", offset: undefined, limit: 2 }), {
+    children: [
+      { name: "b/", count: 12, isFolder: true },
+      { name: "c", count: 1, isFolder: false },
+    ],
+    isLast: false,
+  });
+
+  await load({ prefix: "a/", after: "a/", offset: undefined, limit: 2 });
   await load({ prefix: "a/", after: "a", offset: 500, limit: 200 });
-  const queries = requests.map(({ path }) => Object.fromEntries(new URLSearchParams(path.split("?")[1])));
-  assert.deepEqual(queries, [
-    { prefix: btoa("a/"), separator: "/", limit: "1", after: btoa("a") },
-    { prefix: btoa("a/"), separator: "/", limit: "200", offset: "500" },
-  ]);
+  const starts = requests.flatMap(({ body }) => (body === undefined ? [] : atob(JSON.parse(body).from)));
+  assert.deepEqual(starts, ["a/a\0", "a/a0", "a/b/"]);
 });
 
 test("the v3 key space grants a lease for a new key, and revokes it if another client created the key first", async () => {

@@ -1,9 +1,11 @@
 /** Converts between bytes and their two encodings in a file: UTF-8 text and Base64. */
+import { binaryBytes, binaryText } from "@etcd-ts/proto";
 import { strictText } from "../lines/index.ts";
+
+export { binaryBytes, binaryText };
 
 const encoder = new TextEncoder();
 const controlCharacter = /[^\P{Cc}\t\n\r]/u;
-const callArgumentsMax = 8_192;
 const slabBytes = 64 * 1024;
 
 let slab = new Uint8Array(0);
@@ -30,22 +32,6 @@ export function encodeText(text: string): Uint8Array {
   const { written } = encoder.encodeInto(text, slab);
   const bytes = slab.subarray(0, written);
   slab = slab.subarray(written);
-  return bytes;
-}
-
-/** Returns a binary string, with one character for each byte. Binary strings sort in the same order as their bytes. */
-export function binaryText(bytes: Uint8Array): string {
-  let binary = "";
-  for (let at = 0; at < bytes.length; at += callArgumentsMax) {
-    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + callArgumentsMax));
-  }
-  return binary;
-}
-
-/** Returns the bytes of a binary string, in a new array. */
-export function binaryBytes(binary: string): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;
 }
 

@@ -19,12 +19,7 @@ export interface KeyRecord {
 /** Records in ascending order of their keys, each key once. */
 export type SortedRecords = AsyncIterable<KeyRecord> | Iterable<KeyRecord>;
 
-/** Compares two keys byte by byte, which is the server's sort order. */
-export function compareBytes(left: Uint8Array, right: Uint8Array): number {
-  const length = Math.min(left.length, right.length);
-  for (let i = 0; i < length; i++) if (left[i] !== right[i]) return left[i]! - right[i]!;
-  return left.length - right.length;
-}
+export { compareBytes } from "@etcd-ts/proto";
 
 /** Returns whether a key begins with a prefix. Every key has the empty prefix. */
 export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {

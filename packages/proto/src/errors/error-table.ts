@@ -142,6 +142,8 @@ export const wireErrors = {
   ),
   answerTooLarge: row(grpcCodes.resourceExhausted, "grpc: trying to send message larger than max"),
 
+  patternTooLong: row(grpcCodes.invalidArgument, "etcdserver: pattern and delimiter are longer than 1024 bytes"),
+
   // RangeStream rejects options that cannot be applied page by page.
   rangeStreamSort: row(grpcCodes.unimplemented, "RangeStream does not support custom sort orders"),
   rangeStreamFilter: row(grpcCodes.unimplemented, "RangeStream does not support revision filters"),

@@ -2,6 +2,7 @@
 import type { MessageType } from "../codec/index.ts";
 import * as authpb from "./authpb.ts";
 import * as backuppb from "./backuppb.ts";
+import * as browsepb from "./browsepb.ts";
 import * as doctorpb from "./doctorpb.ts";
 import * as etcdserverpb from "./etcdserverpb.ts";
 import * as healthpb from "./healthpb.ts";
@@ -29,6 +30,11 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   backuppb.BackupStatusRequest,
   backuppb.BackupPoint,
   backuppb.BackupStatusResponse,
+  browsepb.BrowseRequest,
+  browsepb.BrowseItem,
+  browsepb.BrowseResponse,
+  browsepb.HistoryRequest,
+  browsepb.HistoryResponse,
   doctorpb.ExamineRequest,
   doctorpb.Examination,
   doctorpb.CommitProbe,

@@ -6,6 +6,7 @@
  */
 export const serviceNames = {
   Backup: "backuppb.Backup",
+  Browse: "browsepb.Browse",
   Doctor: "doctorpb.Doctor",
   KV: "etcdserverpb.KV",
   Watch: "etcdserverpb.Watch",

@@ -42,7 +42,7 @@ export const manyKeysScenario: Scenario = {
         const time = await openThreadTime(page);
         let loads = 0;
         page.on("request", (request) => {
-          if (request.url().includes("/api/children?")) loads++;
+          if (request.url().includes("/browse/list")) loads++;
         });
         const begunMs = await time();
         await page.goto(`http://${server.endpoint}/dashboard/${place}`);

@@ -15,7 +15,18 @@ type Method = MethodInfo<unknown, unknown>;
 type Rows = readonly (readonly string[])[];
 
 /** The services that have a section of their own, in the order of the page. */
-const sections = ["KV", "Watch", "Lease", "Lock", "Election", "Cluster", "Maintenance", "Auth", "Quota"] as const;
+const sections = [
+  "KV",
+  "Watch",
+  "Lease",
+  "Lock",
+  "Election",
+  "Cluster",
+  "Maintenance",
+  "Auth",
+  "Browse",
+  "Quota",
+] as const;
 
 const traitTitles = {
   flatEvents: "events without a nested `node`",

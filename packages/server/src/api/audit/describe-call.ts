@@ -26,7 +26,9 @@ import { keyText } from "./key-text.ts";
 const keysMax = 1_024;
 const textLengthMax = 1_024;
 const listLengthMax = 64;
-const publicFields: ReadonlySet<string> = new Set("name user role key rangeEnd prefix peerUrls version".split(" "));
+const publicFields: ReadonlySet<string> = new Set(
+  "name user role key rangeEnd prefix pattern peerUrls version".split(" "),
+);
 /** Authentication errors that cannot be recognized by their gRPC code. */
 const denials: ReadonlySet<string | undefined> = new Set([
   "authFailed",

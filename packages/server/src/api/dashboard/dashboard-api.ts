@@ -3,7 +3,7 @@
  * `member=ID`, which forwards the request to that member.
  */
 
-import { decodeDocument, encodeText, grpcCodes, KeyValue, keysBelow } from "@etcd-ts/proto";
+import { decodeDocument, grpcCodes, KeyValue, keysBelow } from "@etcd-ts/proto";
 import { encodeBase64 } from "@etcd-ts/wire";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -12,7 +12,6 @@ import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 import { bytesFromBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
-import { childrenOf } from "./children.ts";
 import { clusterReport } from "./cluster-report.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { FigureHistory } from "./figure-history.ts";
@@ -22,7 +21,7 @@ import { type Lock, locksMax, locksOf, type QueuedKey } from "./locks.ts";
 import { type Activity, type ActivitySources, type ActivityTopic, activityReports } from "./member-activity.ts";
 import { activityPath, historyPath } from "./peer-pages.ts";
 import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
-import type { ChildReport, ClusterReport, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
+import type { ClusterReport, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
 /** The dependencies of the dashboard API: the member, and the components that record its activity. */
@@ -41,7 +40,6 @@ export interface DashboardApiParts extends ActivitySources {
   warnings(): readonly string[];
 }
 
-const childrenMax = 1_000;
 /** The limits of one page of deleted keys, which keep it from delaying other requests. */
 const deletedPage = { foundMax: 1_000, examinedMax: 20_000 };
 /** Maximum number of value bytes that are reported for a lock holder or an election candidate. */
@@ -64,8 +62,7 @@ export class DashboardApi {
     ["doctor", (request) => this.#doctor(request)],
     ["search", (request, query) => this.#search(request, query)],
     ["deleted", (request, query) => this.#deleted(request, query)],
-    ["children", (request, query) => this.#children(request, query)],
-    ["deletion", (request, query) => this.#deletion(request, query)],
+    ["key-at", (request, query) => this.#keyAt(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
     ["watchers", (request, query) => this.#watchers(request, query)],
     ["leases", async (request) => this.#leases(request)],
@@ -224,33 +221,17 @@ export class DashboardApi {
     });
   }
 
-  async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
-    const [prefix, after] = ["prefix", "after"].map((name) => bytesFromBase64(query.get(name) ?? ""));
-    const limit = Number(query.get("limit") ?? 200);
+  async #keyAt(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    const prefix = bytesFromBase64(query.get("prefix") ?? "");
     const offset = Number(query.get("offset") ?? 0);
-    if (prefix === undefined || after === undefined) return invalid("prefix and after must be base64");
-    if (!(Number.isInteger(limit) && limit > 0 && limit <= childrenMax))
-      return invalid(`limit must be a number from 1 to ${childrenMax}`);
+    if (prefix === undefined) return invalid("prefix must be base64");
     if (!(Number.isSafeInteger(offset) && offset >= 0)) return invalid("offset must be a non-negative integer");
+
     const refusal = await this.#parts.guard.refusalToRead(request, keysBelow(prefix));
     if (refusal !== undefined) return refusal;
-    const separator = encodeText(query.get("separator") ?? "/");
-    const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
-    const children = childrenOf(this.#parts.member.store, wanted);
-    return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: encodeBase64(name), ...rest })));
-  }
 
-  async #deletion(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
-    const key = bytesFromBase64(query.get("key") ?? "");
-    const revision = Number(query.get("revision") ?? Number.MAX_SAFE_INTEGER);
-    if (key === undefined || key.length === 0) return invalid("key must be base64, and not empty");
-    if (!(Number.isSafeInteger(revision) && revision >= 0)) return invalid("revision must be a non-negative integer");
-
-    const refusal = await this.#parts.guard.refusalToRead(request, { key, rangeEnd: noBytes });
-    if (refusal !== undefined) return refusal;
-
-    const { store } = this.#parts.member;
-    return jsonResponse({ revision: store.lastDeletion(key, Math.min(revision, store.currentRevision)) ?? null });
+    const key = this.#parts.member.store.keyAt(prefixRange(prefix), offset);
+    return jsonResponse({ key: key === undefined ? null : encodeBase64(key) });
   }
 
   async #changes(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {

@@ -12,7 +12,6 @@ export type {
   AlarmReport,
   ChangeReport,
   ChangesReport,
-  ChildReport,
   ClusterEvent,
   ClusterReport,
   FigureName,

@@ -185,16 +185,6 @@ export interface SlowRequest {
   readonly user: string;
 }
 
-/** A group of keys with a common prefix, in `api/children`. */
-export interface ChildReport {
-  /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
-  readonly name: string;
-  /**
-   * The number of keys that begin with the prefix followed by `name` if `name` ends with the separator; otherwise 1.
-   */
-  readonly count: number;
-}
-
 /** Watchers of one key or range, in `api/watchers`. */
 export interface WatchedReport {
   readonly key: string;

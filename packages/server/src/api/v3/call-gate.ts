@@ -1,7 +1,7 @@
 /**
  * The interceptor in front of every v3 handler. It rejects calls that this member cannot serve or the caller may not
  * make:
- * - A learner serves only serializable Range, Status, Snapshot and Doctor.Examine.
+ * - A learner serves only serializable Range and Browse calls, Status, Snapshot and Doctor.Examine.
  * - With `hasleader: true` metadata, a unary call is rejected after one election timeout without a leader, and a stream
  *   is ended after three.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
@@ -18,9 +18,9 @@ import {
   type EtcdError,
   etcdError,
   grpcCodes,
+  isSerializableRead,
   type MethodRules,
   methodRulesOf,
-  RangeRequest,
   type RequestKind,
   services,
   TxnRequest,
@@ -279,9 +279,8 @@ function isWatch({ path }: ServerCall): boolean {
 }
 
 function isForLearners({ path, message }: UnaryCall): boolean {
-  if (path !== services.KV.Range.path) return methodRulesOf(path).allowsLearner === true;
   try {
-    return RangeRequest.decode(message).serializable;
+    return methodRulesOf(path).allowsLearner === true || isSerializableRead(path, message);
   } catch {
     // The handler reports the decoding error.
     return true;

@@ -5,6 +5,7 @@ import type { Clock, Logger, OpenDigest, Passwords, Random, TokenSigner } from "
 import { type AuditSearch, auditHandlers } from "./audit.ts";
 import { authHandlers } from "./auth.ts";
 import { backupHandlers } from "./backup.ts";
+import { browseHandlers } from "./browse.ts";
 import { CallGate, type V3Methods } from "./call-gate.ts";
 import { type CallerTokens, SignedTokens, SimpleCallerTokens } from "./caller-tokens.ts";
 import { Callers } from "./callers.ts";
@@ -81,6 +82,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const all: { readonly [Service in ServiceName]: Handlers<Service> | undefined } = {
     Auth: login && authHandlers(router, { member, passwords: login.passwords, tokens, local }),
     KV: kvHandlers(router, { member, reads, isExact: parts.isExact }),
+    Browse: browseHandlers(router, { member, reads }),
     Watch: watchHandlers(router, member),
     Lease: leaseHandlers(router, member),
     Cluster: clusterHandlers(member),

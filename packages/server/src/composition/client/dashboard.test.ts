@@ -37,10 +37,9 @@ test("/dashboard redirects to /dashboard/, and its API serves keys, cluster stat
   const redirect = await fetch(`${url}/dashboard`, { redirect: "manual" });
   assert.deepEqual([redirect.status, redirect.headers.get("location")], [302, "dashboard/"]);
   for (const key of ["a/1", "a/2", "b"]) assert.equal((await put(ask, key)).status, 200);
-  assert.deepEqual((await ask("/dashboard/api/children")).json, [
-    { name: btoa("a/"), count: 2 },
-    { name: btoa("b"), count: 1 },
-  ]);
+  const keyAt = async (offset: number) =>
+    (await ask(`/dashboard/api/key-at?prefix=${btoa("a/")}&offset=${offset}`)).json;
+  assert.deepEqual([await keyAt(1), await keyAt(2)], [{ key: btoa("a/2") }, { key: null }]);
   const { json } = await ask("/mod/dashboard/api/cluster");
   assert.deepEqual(
     [json.members.length, json.members[0].role, json.leader, json.isReadOnly],
@@ -53,16 +52,8 @@ test("/dashboard redirects to /dashboard/, and its API serves keys, cluster stat
   assert.ok(Array.isArray((await ask("/dashboard/api/slow")).json));
 });
 
-test("/dashboard/api/deletion finds a key's last deletion up to a revision, and the reports have the title", async (t) => {
+test("the dashboard's reports have the title", async (t) => {
   const { ask } = await serve(t, { "dashboard-title": "staging" });
-  for (let round = 0; round < 2; round++) {
-    await put(ask, "a");
-    await ask("/dashboard/api/v3/kv/deleterange", { key: btoa("a") });
-  }
-
-  const deletion = async (query: string) =>
-    (await ask(`/dashboard/api/deletion?key=${btoa("a")}${query}`)).json.revision;
-  assert.deepEqual(await Promise.all(["", "&revision=4", "&revision=2"].map(deletion)), [5, 3, null]);
   for (const route of ["cluster", "quorum"]) assert.equal((await ask(`/dashboard/api/${route}`)).json.title, "staging");
 });
 
@@ -109,9 +100,8 @@ test("a key search is case-insensitive, and continues from the cursor of its pre
 test("the dashboard API returns 400 for an invalid parameter, and 404 for an unknown path or member", async (t) => {
   const { ask } = await serve(t);
   for (const [path, status] of [
-    ["children?limit=0", 400],
-    ["children?prefix=%C3", 400],
-    ["children?offset=-1", 400],
+    ["key-at?prefix=%C3", 400],
+    ["key-at?offset=-1", 400],
     ["changes?prefix=%C3", 400],
     ["changes?from=x", 400],
     ["history?since=x", 400],
@@ -130,7 +120,7 @@ test("a write through the dashboard API without the X-Etcd-Dashboard header is r
   const { ask } = await serve(t);
   const simple = { "Content-Type": "text/plain" };
   assert.equal((await put(ask, "a", simple as never)).status, 403);
-  assert.equal((await ask("/dashboard/api/children")).json.length, 0);
+  assert.equal((await ask("/dashboard/api/key-at")).json.key, null);
 });
 
 test("a cross-site write is rejected with 403, unless --cors lists its origin", async (t) => {
@@ -172,7 +162,8 @@ test("browsing keys counts toward rate limits, even with authentication disabled
   await put(ask, "a-key-that-takes-long-to-pay-off");
   await ask("/dashboard/api/v3/rate-limit/set", { name: "default", read_bytes: 1 });
   await ask("/dashboard/api/v3/kv/range", { key: btoa("a-key-that-takes-long-to-pay-off") });
-  for (const path of ["children", "search"]) assert.equal((await ask(`/dashboard/api/${path}`)).status, 429);
+  for (const path of ["key-at", "search"]) assert.equal((await ask(`/dashboard/api/${path}`)).status, 429);
+  assert.equal((await ask("/dashboard/api/v3/browse/list", {})).status, 429);
 });
 
 test("with auth enabled, users must log in, and see only the keys that they may read", async (t) => {
@@ -198,14 +189,13 @@ test("with auth enabled, users must log in, and see only the keys that they may 
     [
       await seen("cluster"),
       await seen("history"),
-      await seen(`children?prefix=${btoa("mine/")}`),
-      await seen("children"),
+      await seen(`key-at?prefix=${btoa("mine/")}`),
+      await seen("key-at"),
       await seen("changes"),
     ],
     [200, 200, 200, 403, 403],
   );
   for (const path of ["search", "clients", "backup", "holders"]) assert.equal(await seen(path), 403, path);
-  assert.deepEqual([await seen(`deletion?key=${btoa("mine/a")}`), await seen(`deletion?key=${btoa("a")}`)], [200, 403]);
   assert.equal(await seen(`search?prefix=${btoa("mine/")}`), 200);
   assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);

@@ -3,6 +3,7 @@ export type { Excess, Resource } from "./key-index/history-cost.ts";
 export { intervalOf, type KeyInterval } from "./key-interval.ts";
 export { BoundedIndexBuilder, type HistoryDropper } from "./maintenance/drop-history.ts";
 export type { HashKv } from "./maintenance/hash-kv.ts";
+export { historyPage, listPage, type RevisionView, readAtRevision } from "./range/browse.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
 export type { RangeResult } from "./range/range-plan.ts";
 export { sortInSlices } from "./range/sort-in-slices.ts";

@@ -30,6 +30,7 @@ import { hashStore } from "./maintenance/hash-store.ts";
 import { Pins } from "./maintenance/pins.ts";
 import { declareStoreMetrics, type StoreMetrics } from "./metrics.ts";
 import { OperationTally } from "./operation-tally.ts";
+import type { ReadSource } from "./range/browse.ts";
 import { RangeCursor, wholeRange } from "./range/range-cursor.ts";
 import { planRange, type RangeResult } from "./range/range-plan.ts";
 import { MetaBucket } from "./records/meta-bucket.ts";
@@ -247,15 +248,18 @@ export class MvccStore {
   }
 
   #openCursor(request: RangeRequest, onClose: () => void): RangeCursor | Failure {
-    const plan = planRange(request, {
-      current: this.#revision,
-      compacted: this.compactRevision,
-      isIndexAhead: this.isWriteSuspended,
-    });
-    if (isFailure(plan)) return plan;
+    const source = this.readSource;
+    const { current, compacted } = source;
+    const plan = planRange(request, { current, compacted, isIndexAhead: this.isWriteSuspended });
+    return isFailure(plan) ? plan : new RangeCursor(source, plan, onClose);
+  }
 
-    const source = { index: this.#index, records: this.#records, clock: this.#parts.clock, pins: this.#pins };
-    return new RangeCursor(source, plan, onClose);
+  /** The store's present parts and revisions, for a read that begins in this turn and proceeds in slices. */
+  get readSource(): ReadSource {
+    const index = this.#index;
+    const isAt = (revision: number) => index === this.#index && revision === this.#revision && !this.isWriteSuspended;
+    const { currentRevision: current, compactRevision: compacted } = this;
+    return { index, records: this.#records, clock: this.#parts.clock, pins: this.#pins, current, compacted, isAt };
   }
 
   /** Returns the key's record at a revision, by default the current one; `undefined` where the key does not exist. */
@@ -267,11 +271,6 @@ export class MvccStore {
   /** Returns a page of the keys that are deleted now. It reads only the key index. */
   deletedKeys(request: DeletedKeysRequest): DeletedKeys {
     return deletedKeys(this.#index, request);
-  }
-
-  /** Returns the revision of a key's last uncompacted deletion up to `revision`, which must not be in the future. */
-  lastDeletion(key: Uint8Array, revision: number): number | undefined {
-    return this.#index.changesOf(key).findLast(({ main, tombstone }) => tombstone && main <= revision)?.main;
   }
 
   /** Returns the newest state of a key, `undefined` when it does not exist. */

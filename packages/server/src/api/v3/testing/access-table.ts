@@ -49,7 +49,7 @@ function row<Request, Path extends string>(
   return { title, method, request: method.request.create(request), expected };
 }
 
-const { Auth, Cluster, Election, Health, Inspect, KV, Lease, Lock, Maintenance, Watch } = services;
+const { Auth, Browse, Cluster, Election, Health, Inspect, KV, Lease, Lock, Maintenance, Watch } = services;
 const key = bytes("a/1");
 const inside = bytes("a/2");
 const secret = bytes("s");
@@ -154,6 +154,11 @@ const operations = [
   row("-?xxx+", Maintenance.Snapshot),
   row("-?xxx+", Maintenance.MoveLeader, { targetId: 5n }),
   row("-?xxx+", Maintenance.Downgrade),
+  row("-?xx++", Browse.List, { prefix: below.key }, "of a prefix"),
+  row("-?xx++", Browse.List, { pattern: bytes("a/*"), serializable: true }, "of a pattern below a prefix"),
+  row("-?xxx+", Browse.List, { pattern: bytes("*/1"), from: key }, "of a pattern that spans all keys"),
+  row("-?x+++", Browse.History, { key }, "of one key"),
+  row("-?xxx+", Browse.History, { key: secret }, "of another's key"),
   row("-?xxx+", Inspect.Watched),
   row("-?xxx+", Inspect.Contents),
   row("-?++++", services.Replica.Status),

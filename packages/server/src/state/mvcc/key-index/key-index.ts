@@ -29,7 +29,7 @@ export interface Revision {
 }
 
 /** Gets each version of a scan, and its key's slot; returning false ends the scan. It must not change the index. */
-export type VisitVersion = (main: number, sub: number, leaf: Pick<Leaf, "state">, slot: number) => boolean;
+export type VisitVersion = (main: number, sub: number, leaf: Pick<Leaf, "state" | "keyAt">, slot: number) => boolean;
 
 /** The version that a put creates, and what the lessor needs to know about the previous version. */
 export interface PutOutcome {
@@ -303,21 +303,21 @@ export class KeyIndex {
     }
   }
 
-  /** Returns all changes of a key that the index knows, oldest first. */
-  changesOf(key: Uint8Array): { main: number; sub: number; tombstone: boolean }[] {
+  /** Returns the last `limit` changes of a key up to a revision, oldest first. By default, it returns all. */
+  changesOf(key: Uint8Array, upTo = Infinity, limit = Infinity): (Revision & { tombstone: boolean })[] {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
     const position = leaf.search(key, shared);
     if (position < 0) return [];
     const slot = leaf.order[position]!;
     const handle = leaf.history(slot);
-    const changes = [];
-    for (let i = 0; i < this.#histories.count(handle); i++) {
+    const newest = { main: leaf.modRevision(slot), sub: leaf.sub(slot), tombstone: leaf.isDead(slot) };
+    const changes = newest.main <= upTo ? [newest] : [];
+    for (let i = this.#histories.find(handle, upTo); i >= 0 && changes.length < limit; i--) {
       const mark = this.#histories.markAt(handle, i);
       changes.push({ main: this.#histories.mainAt(handle, i), sub: Math.floor(mark / 2), tombstone: mark % 2 === 1 });
     }
-    changes.push({ main: leaf.modRevision(slot), sub: leaf.sub(slot), tombstone: leaf.isDead(slot) });
-    return changes;
+    return changes.reverse();
   }
 
   /** The main revision last found by `#markAt`, stored here to avoid allocating an object. */
