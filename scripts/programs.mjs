@@ -56,6 +56,10 @@ export const programs = {
   bench: {
     // [--quick] [--json FILE] [--only LOAD…] [--rounds N] [--seconds N] [--keys N] [--exec BINARY]
     compare: compiled("bench/dist/speed/main.js"),
+    // [--seconds N] [--rounds N]
+    counters: compiled("bench/dist/features/counters.js"),
+    // [--other BINARY] [--keys N]
+    browse: compiled("bench/dist/features/browse.js"),
     backup: compiled("bench/dist/features/backup-cost.js", ({ main }, args) => main(args, join(root, "bin"))),
     // [--etcd BINARY] [--benchmark BINARY] [--only LOAD,…] [--rounds N] [--exec BINARY]
     budgets: compiled("bench/dist/speed/budgets/main.js"),

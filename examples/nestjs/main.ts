@@ -1,22 +1,14 @@
 // A NestJS application whose scheduled job runs once per tick, however many instances share DATABASE_URL.
 import { Inject, Injectable, Module, type OnApplicationShutdown } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
-import { Cron, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
-import { EtcdClient, EtcdServer } from "etcd-ts";
+import { ScheduleModule } from "@nestjs/schedule";
+import { EtcdClient, EtcdServer, type TickClaim } from "etcd-ts";
+import { CronOnce } from "./cron-once.js";
 
 @Injectable()
 class Reports {
-  @Inject(EtcdClient) private readonly etcd!: EtcdClient;
-  @Inject(SchedulerRegistry) private readonly scheduler!: SchedulerRegistry;
-
-  // With `waitForCompletion`, a shutdown waits for a running tick.
-  @Cron("* * * * * *", { name: "report", waitForCompletion: true })
-  async report(): Promise<void> {
-    // Nest does not pass the scheduled time. The time of the next run names this tick just as well in every instance.
-    const tick = this.scheduler.getCronJob("report").nextDate().toJSDate();
-    const claim = await this.etcd.claimTick("report", tick);
-    if (claim === undefined) return;
-
+  @CronOnce("* * * * * *", "report")
+  async report(claim: TickClaim, tick: Date): Promise<void> {
     console.log(JSON.stringify({ event: "report", tick, token: claim.revision }));
   }
 }

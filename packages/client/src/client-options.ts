@@ -14,7 +14,7 @@ import {
   unusedOptions,
 } from "./arguments/index.ts";
 import type { ClientPorts, ClockJumps } from "./ports/index.ts";
-import type { Identity } from "./rpc/index.ts";
+import type { Identity, OpenTelemetry } from "./rpc/index.ts";
 
 /** Connection and authentication options of a client. Only `endpoints` is required. */
 export interface EtcdClientOptions {
@@ -55,6 +55,11 @@ export interface EtcdClientOptions {
    * default, only the mistakes are reported, with `process.emitWarning`.
    */
   readonly onWarning?: (message: string) => void;
+  /**
+   * The exports of `@opentelemetry/api`. Each request, except those of streams, then gets a span, whose context is sent
+   * to the member.
+   */
+  readonly openTelemetry?: OpenTelemetry;
   /** Replaces the clock, the random source or the transport, for example to reach a member in the same process. */
   readonly ports?: Partial<ClientPorts>;
 }
@@ -101,6 +106,10 @@ const checkPorts = optionsCheck({
     checkFunction(value, name);
     return value as ClientPorts["random"];
   },
+  dateMs: (value, name) => {
+    checkFunction(value, name);
+    return value as () => number;
+  },
   randomId: (value, name) => {
     checkFunction(value, name);
     return value as () => string;
@@ -146,6 +155,11 @@ const checkFields = optionsCheck(
     onWarning: (value, name) => {
       checkFunction(value, name);
       return value as (message: string) => void;
+    },
+    openTelemetry: (value, name) => {
+      const { trace } = checkRecord(value, name);
+      checkFunction(checkRecord(trace, `${name}.trace`)["getTracer"], `${name}.trace.getTracer`);
+      return value as OpenTelemetry;
     },
     ports: (value, name) => checkPorts(checkRecord(value, name)),
   },

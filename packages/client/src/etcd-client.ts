@@ -2,6 +2,7 @@
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Access, Maintenance, Members } from "./admin/index.ts";
 import { checkIdentity, type EtcdClientOptions } from "./client-options.ts";
+import { Counters } from "./counter/index.ts";
 import { KeyClient, type SharedParts } from "./key-client.ts";
 import { KeySpace } from "./kv/index.ts";
 import { LeaseKeeper } from "./lease/index.ts";
@@ -31,7 +32,12 @@ export class EtcdClient extends KeyClient {
   #closing: ClientClosing | undefined;
 
   constructor(options: EtcdClientOptions, caller: Caller = createCaller(options)) {
-    const parts = { caller, hub: new WatchHub(caller), leases: new LeaseKeeper(caller) };
+    const parts = {
+      caller,
+      hub: new WatchHub(caller),
+      leases: new LeaseKeeper(caller),
+      counters: new Counters(caller),
+    };
     const keys = new KeySpace(options.namespace ?? "");
     super(parts, keys);
     this.#caller = caller;

@@ -5,7 +5,21 @@
 export { services } from "@etcd-ts/proto";
 export type { TlsOptions } from "./adapters/index.ts";
 export type { Access, Maintenance, Members, Permission } from "./admin/index.ts";
+export {
+  browse,
+  browseSorted,
+  type Folder,
+  type HistoryOptions,
+  isTooLarge,
+  type ListOptions,
+  type ReadPage,
+  readHistory,
+  readKeys,
+  type SkipOptions,
+  scanHistory,
+} from "./browse/index.ts";
 export type { EtcdClientOptions } from "./client-options.ts";
+export type { IncrementOptions, RateLimitOptions, RateLimitResult } from "./counter/index.ts";
 export { type ClientClosing, EtcdClient } from "./etcd-client.ts";
 export {
   InvalidValueError,
@@ -74,6 +88,7 @@ export {
   type Identity,
   isStaleToken,
   MessageStream,
+  type OpenTelemetry,
   StreamCall,
   type StreamListener,
 } from "./rpc/index.ts";

@@ -2,7 +2,16 @@
  * The key-value, watch, lease, lock and election API, scoped to a key prefix. `EtcdClient` extends it, and `namespace`
  * returns one.
  */
-import { checkFunction, copyBytes } from "./arguments/index.ts";
+import { checkCount, checkFunction, copyBytes, optionsCheck } from "./arguments/index.ts";
+import { type Folder, type HistoryOptions, type ListOptions, listItems, readHistory } from "./browse/index.ts";
+import {
+  type Counters,
+  type IncrementOptions,
+  increment,
+  type RateLimitOptions,
+  type RateLimitResult,
+  rateLimit,
+} from "./counter/index.ts";
 import { checkSchema, JsonValues, type StandardSchema } from "./json/index.ts";
 import { type Bytes, type Entry, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
 import type { Lease, LeaseKeeper, LeaseOptions } from "./lease/index.ts";
@@ -18,14 +27,17 @@ import {
   takeTurn,
 } from "./lock/index.ts";
 import { Mirror, type MirrorOptions, Registration, type RegistrationOptions } from "./recipes/index.ts";
-import type { Caller } from "./rpc/index.ts";
-import { Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
+import { type Caller, callUsage, checkCallOptions } from "./rpc/index.ts";
+import { WatchEvent, Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
+
+const checkHistoryOptions = optionsCheck({ limit: checkCount });
 
 /** The components that a client shares with its namespaces. */
 export interface SharedParts {
   readonly caller: Caller;
   readonly hub: WatchHub;
   readonly leases: LeaseKeeper;
+  readonly counters: Counters;
 }
 
 /**
@@ -48,6 +60,51 @@ export class KeyClient extends KeyValues {
    */
   namespace(prefix: Bytes): KeyClient {
     return new KeyClient(this.#parts, this.#keys.below(prefix));
+  }
+
+  /**
+   * Iterates over the keys and folders directly below a prefix, in key order and at one revision. `"prefix" in item`
+   * tells a folder from a key.
+   */
+  list(prefix: Bytes = "", options: ListOptions = {}): AsyncGenerator<Entry | Folder, void, undefined> {
+    return listItems(this.#queue, { prefix }, options);
+  }
+
+  /**
+   * Iterates over the keys that match a pattern, in key order and at one revision. `*` stands for any text within one
+   * segment, and every other character for itself.
+   */
+  match(pattern: Bytes, options: ListOptions = {}): AsyncGenerator<Entry, void, undefined> {
+    return listItems(this.#queue, { pattern }, options) as AsyncGenerator<Entry, void, undefined>;
+  }
+
+  /**
+   * Reads the puts and deletions of a key since the last compaction, oldest first. They begin with the value that the
+   * key had at that compaction.
+   */
+  async history(key: Bytes, options: HistoryOptions = {}): Promise<WatchEvent[]> {
+    const { caller } = this.#parts;
+    const checked = { ...checkCallOptions(options), ...checkHistoryOptions(options) };
+    caller.warnings.checkUnused(options, callUsage("history", checkHistoryOptions.names));
+
+    const events = await readHistory(caller, this.#keys.keyOf(key), checked);
+    return events.map((event) => new WatchEvent(event, this.#keys));
+  }
+
+  /**
+   * Adds an integer to the decimal number in a key, which counts as 0 if it does not exist. Resolves to the number
+   * after this call. It counts exactly once, even through a failover.
+   */
+  async increment(key: Bytes, amount = 1, options: IncrementOptions = {}): Promise<number> {
+    return await increment(this.#parts.counters, { key: this.#keys.keyOf(key), amount, options });
+  }
+
+  /**
+   * Counts a call against a limit per window, which all clients share. A refused call writes nothing. The count is in
+   * the key `KEY@START-END`, which expires after its window.
+   */
+  async rateLimit(key: Bytes, options: RateLimitOptions): Promise<RateLimitResult> {
+    return await rateLimit(this.#parts.counters, { key: this.#keys.keyOf(key), options });
   }
 
   /** Watches a key or a range: `for await (const event of client.watch({ prefix: "a/" }))`. */
@@ -84,7 +141,7 @@ export class KeyClient extends KeyValues {
     return new Lock((await takeTurn(this.#queue, { name, value: "", waits: true, options }))!);
   }
 
-  /** Acquires a lock without waiting. Resolves to undefined if the lock is already held. */
+  /** Acquires a lock without waiting. Resolves to undefined if the caller would have to wait. */
   async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
     const turn = await takeTurn(this.#queue, { name, value: "", waits: false, options });
     return turn === undefined ? undefined : new Lock(turn);

@@ -4,8 +4,7 @@ import { emitWarning, nodePorts } from "./adapters/index.ts";
 import { checkedMethod, Warnings } from "./arguments/index.ts";
 import { checkClientOptions, type EtcdClientOptions, unusedClientOptions } from "./client-options.ts";
 import { serializable } from "./kv/index.ts";
-import { retryUnavailable } from "./lock/index.ts";
-import { Caller, type CallOptions, callUsage, type MessageStream } from "./rpc/index.ts";
+import { Caller, type CallOptions, callUsage, type MessageStream, retryUnavailable } from "./rpc/index.ts";
 
 const rawUsage = callUsage("a raw call");
 
@@ -78,6 +77,7 @@ export function createCaller(given: EtcdClientOptions): Caller {
     keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 5_000,
     keepaliveWithoutCalls: options.keepaliveWithoutCalls ?? false,
     requestIds: options.requestIds ?? true,
+    openTelemetry: options.openTelemetry,
   };
   return new Caller(settings, { ...nodePorts(tls), ...ports });
 }

@@ -20,5 +20,5 @@ export interface TlsOptions {
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
   const transport = new SocketTransport(new TlsDialer(tls));
   const randomId = () => process.getBuiltinModule("node:crypto").randomUUID();
-  return { clock: new NodeClock(), transport, random: Math.random, randomId };
+  return { clock: new NodeClock(), transport, random: Math.random, randomId, dateMs: () => Date.now() };
 }

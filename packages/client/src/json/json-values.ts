@@ -1,14 +1,13 @@
 /** The key-value API for values that are JSON, typed and optionally validated. */
-import { decodeText } from "@etcd-ts/proto";
+import { decodeText, services } from "@etcd-ts/proto";
 import { checkFunction, copyBytes } from "../arguments/index.ts";
 import {
   type Bytes,
   checkPutOptions,
+  checkPutTtl,
   type Entry,
-  type GuardOptions,
   type KeyRange,
   type KeyTarget,
-  type PutOptions,
   type PutResult,
   type RangeOptions,
   type ReadOptions,
@@ -85,7 +84,7 @@ export class JsonValues<Input, Output = Input> {
    * Changes a value atomically: `change` runs again if the key was modified concurrently. `change` receives the
    * schema's output, or undefined if the key does not exist. Fields that it leaves unchanged, and fields that the
    * schema does not know, keep their stored form. Fields that it changes are stored exactly as it returns them. The key
-   * keeps its lease, unless `lease` is given.
+   * keeps its lease, unless `lease` or `ttlSeconds` is given, which work as in `put`.
    *
    * Resolves to the value that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the
    * change would alter other stored data.
@@ -93,21 +92,29 @@ export class JsonValues<Input, Output = Input> {
   async update(
     key: Bytes,
     change: (current: Output | undefined) => Input | Promise<Input>,
-    options?: Pick<PutOptions, "lease"> & GuardOptions & CallOptions,
+    options?: Pick<WriteOptions, "lease" | "ttlSeconds" | "guard"> & CallOptions,
   ): Promise<Input> {
     checkFunction(change, "change");
     const ownKey = copyBytes(key, "key");
-    const { lease } = checkPutOptions(options);
-    const { warnings } = this.#parts.caller;
-    warnings.checkUnused(options, callUsage("update", ["lease", "guard"]));
+    const ttl = checkPutTtl(options ?? {});
+    const given = checkPutOptions(
+      ttl === undefined ? options : ({ ...options, ttlSeconds: undefined } as WriteOptions),
+    );
+    const { caller } = this.#parts;
+    const { warnings } = caller;
+    warnings.checkUnused(options, callUsage("update", ["lease", "ttlSeconds", "guard"]));
 
     const context = { key: decodeText(ownKey), schema: this.#schema, warnings };
     const commitOptions = { ...checkCallOptions(options), guard: options?.guard };
+    // Each attempt gets a lease at its end, so that the wait for its turn does not use up the TTL.
+    const leaseOf = async () =>
+      ttl === undefined ? given.lease : (await caller.call(services.Lease.LeaseGrant, { ttl }, commitOptions)).id;
+
     return await this.#parts.values.transact(async (attempt) => {
       const json = await attempt.getBytes(ownKey);
       if (json === undefined) {
         const value = await change(undefined);
-        attempt.put(ownKey, await this.#encode(ownKey, value), { lease });
+        attempt.put(ownKey, await this.#encode(ownKey, value), { lease: await leaseOf() });
         return value;
       }
 
@@ -116,6 +123,7 @@ export class JsonValues<Input, Output = Input> {
       const updated = await update.apply(await change(current));
 
       await parseValue(this.#schema, { key: context.key, json: updated.json });
+      const lease = await leaseOf();
       attempt.put(ownKey, updated.json, { lease, keepsLease: lease === undefined });
       return updated.value;
     }, commitOptions);

@@ -1,4 +1,5 @@
 export { type Comparison, type Condition, pinned } from "./condition.ts";
+export { Contender } from "./contention.ts";
 export { Entry, type EntryJson } from "./entry.ts";
 export { Inspectable, ownGetters } from "./inspectable.ts";
 export {
@@ -27,4 +28,4 @@ export {
 export type { Attempt } from "./optimistic.ts";
 export { deeplySerializable, serializable } from "./serializable.ts";
 export type { Appended, Operations, Transaction, TransactionResult } from "./transaction.ts";
-export type { GuardOptions, WriteOptions } from "./write-options.ts";
+export { checkPutTtl, type GuardOptions, type WriteOptions } from "./write-options.ts";

@@ -3,6 +3,7 @@ import { CompactionRequest, type RangeRequest, SortOrder, services, successor } 
 import { borrowBytes, checkBoolean, checkCount, checkFunction, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Caller, type CallOptions, callUsage, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
+import { Contender } from "./contention.ts";
 import type { Entry } from "./entry.ts";
 import { type Bytes, type KeyRange, type KeySpace, type KeyTarget, unusedInRange } from "./key-space.ts";
 import {
@@ -24,7 +25,7 @@ import {
   readPage,
   readPut,
 } from "./operations.ts";
-import { type Attempt, Run } from "./optimistic.ts";
+import { type Attempt, type ReadKey, Run } from "./optimistic.ts";
 import { type Operations, Transaction } from "./transaction.ts";
 import { checkGuard, checkPutTtl, type GuardOptions, guardError, type WriteOptions } from "./write-options.ts";
 
@@ -153,7 +154,8 @@ export class KeyValues {
 
   /**
    * Runs `run` as an optimistic transaction: its writes are committed only if no key that it read has changed;
-   * otherwise it runs again. Resolves to the result of the run that was committed. `timeoutMs` defaults to 30 s.
+   * otherwise it runs again, in turn with the other calls that compete for the key. Resolves to the result of the run
+   * that was committed. `timeoutMs` defaults to 30 s.
    */
   async transact<Result>(
     run: (attempt: Attempt) => Promise<Result>,
@@ -165,25 +167,38 @@ export class KeyValues {
     const guarded = guard === undefined ? this.if() : this.if(guard);
     this.#caller.warnings.checkUnused(given, usages.transact);
 
-    const { clock, random } = this.#caller.ports;
+    const { clock } = this.#caller.ports;
     const dueMs = clock.nowMs() + (options.timeoutMs ?? transactTimeoutMs);
+    const left = () => ({ ...options, timeoutMs: dueMs - clock.nowMs() });
+    const contender = new Contender(this.#caller, left);
     let error: unknown;
-    for (let count = 1; clock.nowMs() < dueMs; count++) {
-      const left = { ...options, timeoutMs: dueMs - clock.nowMs() };
-      const attempt = new Run((key, read) => this.#readKey(key, { ...left, ...read }), this.#caller.warnings);
-      try {
-        const result = await run(attempt);
-        const operations = attempt.finish();
-        const transaction = guarded.and(...(await attempt.conditions())).do(...operations);
-        if ((await transaction.commit(left)).succeeded) return result;
-        if (guard !== undefined && !(await guarded.commit(left)).succeeded) throw guardError();
-      } catch (cause) {
-        if (!attempt.isOutdatedBy(cause)) throw cause;
-        error = cause;
-      }
+    let startedMs = 0;
 
-      // Back off with jitter, so that conflicting clients do not collide again.
-      if (count > 1) await this.#caller.pause(random() * Math.min(100, 2 ** count), options.signal);
+    const read: ReadKey = async (key, at) => {
+      if (at.revision === undefined) {
+        await contender.admit(this.#keys.keyOf(key));
+        startedMs = clock.nowMs();
+      }
+      return await this.#readKey(key, { ...left(), ...at });
+    };
+
+    try {
+      while (clock.nowMs() < dueMs) {
+        const attempt = new Run(read, this.#caller.warnings);
+        try {
+          const result = await run(attempt);
+          const changed = await this.#commit(attempt, { guarded, contender, options: left() });
+          if (changed === undefined) return result;
+
+          if (guard !== undefined && !(await guarded.commit(left())).succeeded) throw guardError();
+          await contender.onLoss(changed, clock.nowMs() - startedMs);
+        } catch (cause) {
+          if (!attempt.isOutdatedBy(cause)) throw cause;
+          error = cause;
+        }
+      }
+    } finally {
+      contender.end();
     }
     throw new EtcdError({ grpc: 4, text: "context deadline exceeded" }, { cause: error });
   }
@@ -198,6 +213,31 @@ export class KeyValues {
 
     const request = CompactionRequest.create({ revision: checkCount(revision, "revision"), physical: isPhysical });
     await this.#caller.call(KV.Compact, request, options);
+  }
+
+  /**
+   * Commits an attempt. Resolves to undefined if that succeeds, and otherwise to the full key of a read that is
+   * outdated, which is empty if only the guard has failed.
+   */
+  async #commit(
+    attempt: Run,
+    { guarded, contender, options }: { guarded: Transaction; contender: Contender; options: CallOptions },
+  ): Promise<Uint8Array | undefined> {
+    const writes = attempt.finish();
+    const reads = await attempt.conditions();
+    const { succeeded, results } = await guarded
+      .and(...reads)
+      .do(...writes.map(({ operation }) => operation))
+      .else(...reads.map(({ key }) => op.get(key, { keysOnly: true } as RangeOptions)))
+      .commit(options);
+
+    if (succeeded) {
+      for (const { key } of writes) contender.onCommit(this.#keys.keyOf(key));
+      return undefined;
+    }
+
+    const changed = reads.find(({ modRevision }, at) => modRevision !== (results[at]?.modRevision ?? 0));
+    return changed === undefined ? new Uint8Array() : this.#keys.keyOf(changed.key);
   }
 
   async #guarded<Result>(guard: Condition, write: Operation<Result>, options: CallOptions): Promise<Result> {

@@ -2,10 +2,9 @@
  * Optimistic transactions (software transactional memory). The commit compares the modification revision of every key
  * that was read; if one has changed, the function runs again. All reads of one attempt see the same revision.
  */
-import { decodeText } from "@etcd-ts/proto";
-import { borrowBytes, copyBytes, type Warnings } from "../arguments/index.ts";
+import { binaryText, decodeText } from "@etcd-ts/proto";
+import { copyBytes, type Warnings } from "../arguments/index.ts";
 import type { EtcdError } from "../rpc/index.ts";
-import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
 import type { Bytes } from "./key-space.ts";
 import { type Operation, op, type PutOptions, type ReadOptions } from "./operations.ts";
@@ -28,6 +27,7 @@ export interface Attempt {
 export type ReadKey = (key: Bytes, options: ReadOptions) => Promise<{ entry: Entry | undefined; revision: number }>;
 
 interface Write {
+  readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
   readonly operation: Operation<unknown>;
 }
@@ -55,7 +55,7 @@ export class Run implements Attempt {
 
   async getBytes(key: Bytes): Promise<Uint8Array | undefined> {
     const bytes = copyBytes(key, "key");
-    const name = nameOf(bytes);
+    const name = binaryText(bytes);
     const written = this.#writes.get(name);
     if (written !== undefined) return written.value?.slice();
 
@@ -85,23 +85,24 @@ export class Run implements Attempt {
     return this.#readErrors.has(error) && (error as EtcdError).code === "compacted";
   }
 
-  /** Ends the attempt, and returns its buffered writes as transaction operations. */
-  finish(): Operation<unknown>[] {
+  /** Ends the attempt, and returns its buffered writes. */
+  finish(): Omit<Write, "value">[] {
     this.#isFinished = true;
-    return [...this.#writes.values()].map(({ operation }) => operation);
+    return [...this.#writes.values()];
   }
 
   /** Resolves to the commit conditions: every key that was read still has the same modification revision. */
-  async conditions(): Promise<Condition[]> {
+  async conditions(): Promise<{ readonly key: Uint8Array; readonly modRevision: number }[]> {
     const read = [...this.#reads.values()];
     return Promise.all(read.map(async ({ key, entry }) => ({ key, modRevision: (await entry)?.modRevision ?? 0 })));
   }
 
-  #write(key: Bytes, write: Write): void {
+  #write(key: Bytes, write: Omit<Write, "key">): void {
     if (this.#isFinished) {
       this.#warnings.warn("transact ignores a write after its function has returned: is an await missing?");
     }
-    this.#writes.set(nameOf(borrowBytes(key, "key")), write);
+    const bytes = copyBytes(key, "key");
+    this.#writes.set(binaryText(bytes), { ...write, key: bytes });
   }
 
   /** Reads a key. The first read fixes the revision for all later reads. */
@@ -118,8 +119,4 @@ export class Run implements Attempt {
       throw error;
     }
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return key.join();
 }

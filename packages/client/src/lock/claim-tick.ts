@@ -5,10 +5,15 @@
 import { services } from "@etcd-ts/proto";
 import { checkTtl, optionsCheck } from "../arguments/index.ts";
 import { op } from "../kv/index.ts";
-import { type CallOptions, callUsage, checkCallOptions, throwAtCaller } from "../rpc/index.ts";
-import { Deadline } from "./deadline.ts";
+import {
+  type CallOptions,
+  callUsage,
+  checkCallOptions,
+  Deadline,
+  retryUnavailable,
+  throwAtCaller,
+} from "../rpc/index.ts";
 import { checkName, type QueueParts } from "./queue.ts";
-import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 3_600;
 const timeoutMsDefault = 30_000;

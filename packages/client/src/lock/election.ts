@@ -1,15 +1,16 @@
 /** Leader election: candidates campaign, one at a time is the leader, and any client can observe it. */
 import { checkBoolean, optionsCheck } from "../arguments/index.ts";
 import { type Condition, type Entry, Inspectable, op, ownGetters } from "../kv/index.ts";
-import { type CallOptions, callUsage, checkCallOptions, needsReload } from "../rpc/index.ts";
-import { errorOf } from "./deadline.ts";
+import { type CallOptions, callUsage, checkCallOptions, errorOf, needsReload, retryUnavailable } from "../rpc/index.ts";
 import { describeForeign, isForeign, refusePermanent } from "./foreign-keys.ts";
 import { checkName, guardOf, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
-import { retryUnavailable } from "./retry-unavailable.ts";
 
 const checkCampaignOptions = optionsCheck(
   {},
-  { excludesEtcd3: 'it is for locks; the election NAME of etcd3 is client.election("election/NAME")' },
+  {
+    excludesEtcd3: 'it is for locks; the election NAME of etcd3 is client.election("election/NAME")',
+    maxHolders: "it is for locks",
+  },
 );
 const checkObserveOptions = optionsCheck({ wantsVacancies: checkBoolean });
 

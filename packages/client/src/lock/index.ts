@@ -1,6 +1,4 @@
 export { type ClaimOptions, claimTick, type TickClaim } from "./claim-tick.ts";
-export { Deadline, errorOf } from "./deadline.ts";
 export { Election, Leadership, type ObserveOptions } from "./election.ts";
 export { Lock } from "./lock.ts";
 export { type LockOptions, type QueueParts, type Turn, type TurnOptions, takeTurn } from "./queue.ts";
-export { retryUnavailable } from "./retry-unavailable.ts";

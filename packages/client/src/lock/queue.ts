@@ -1,13 +1,14 @@
 /**
  * The wait queue for locks and elections, compatible with etcd's own clients: each waiter puts a key `NAME/LEASE` and
- * waits until no key with an earlier create revision is left. The first waiter has its "turn": it holds the lock or
- * leads the election. The key is attached to a lease, so a crashed holder is removed when the lease expires.
+ * waits until no key with an earlier create revision is left, or for a semaphore fewer than `maxHolders`. It then has
+ * its "turn": it holds the lock or leads the election.
+ * The key is attached to a lease, so a crashed holder is removed when the lease expires.
  *
  * Waiters and holders watch their own key. If it is deleted, the lease is marked as lost, which aborts the turn's
  * signal.
  */
 import { decodeStrictText } from "@etcd-ts/proto";
-import { borrowBytes, checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
+import { borrowBytes, checkBoolean, checkCount, checkTtl, copyBytes, optionsCheck } from "../arguments/index.ts";
 import {
   type Bytes,
   type Condition,
@@ -27,19 +28,20 @@ import {
   type CallOptions,
   callUsage,
   checkCallOptions,
+  Deadline,
+  errorOf,
   needsReload,
+  retryUnavailable,
   throwAtCaller,
 } from "../rpc/index.ts";
 import type { Watcher, WatchOptions } from "../watch/index.ts";
-import { Deadline, errorOf } from "./deadline.ts";
 import { describeForeign, isForeign, refusePermanent } from "./foreign-keys.ts";
-import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 10;
 /** Maximum time that a failed lock or campaign attempt waits for its key to be deleted before it rejects. */
 const cleanupMs = 1_000;
 const checkTurnOptions = optionsCheck(
-  { ttlSeconds: checkCount, excludesEtcd3: checkBoolean },
+  { ttlSeconds: checkCount, maxHolders: checkTtl, excludesEtcd3: checkBoolean },
   { ttl: "use ttlSeconds", lease: "every lock and campaign gets a lease of its own" },
 );
 
@@ -60,6 +62,11 @@ export interface TurnOptions extends CallOptions {
 
 /** Options for acquiring a lock. */
 export interface LockOptions extends TurnOptions {
+  /**
+   * The number of callers that may hold the lock at once, which makes it a semaphore. All callers must pass the same
+   * number. Default: 1.
+   */
+  readonly maxHolders?: number;
   /**
    * Whether to also hold the key that npm's `etcd3` uses for a lock of this name, so that the two locks exclude each
    * other.
@@ -88,7 +95,8 @@ export async function takeTurn(
   const { waits, options } = request;
   const name = checkName(request.name);
   const value = copyBytes(request.value, "value");
-  const { ttlSeconds = ttlSecondsDefault, excludesEtcd3 = false } = checkTurnOptions(options);
+  const { ttlSeconds = ttlSecondsDefault, maxHolders = 1, excludesEtcd3 = false } = checkTurnOptions(options);
+  if (excludesEtcd3 && maxHolders > 1) throw new TypeError("excludesEtcd3 cannot be combined with maxHolders");
   parts.caller.warnings.checkUnused(options, callUsage("a lock or campaign", checkTurnOptions.names));
 
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
@@ -103,15 +111,15 @@ export async function takeTurn(
     // The cluster is reachable, so make sure that no key which this client has given up is ahead in the queue.
     await parts.leases.sessions.revokeAbandoned(deadline.callOptions);
 
-    const place = await enter(parts, { lease, name, value, deadline });
-    if (!place.isFirst && !waits) {
+    const place = await enter(parts, { lease, name, value, maxHolders, deadline });
+    if (!place.hasTurn && !waits) {
       await parts.leases.dispose(lease);
       return undefined;
     }
 
     const turn = { lease, key: place.key, keys: parts.keys, revision: place.revision };
     void watchOwnKey(parts, turn);
-    if (!place.isFirst) await waitForEarlier(parts, { name, turn, deadline });
+    if (!place.hasTurn) await waitForEarlier(parts, { name, turn, maxHolders, deadline });
 
     if (excludesEtcd3 && !(await takeEtcd3Lock(parts, { name, lease, waits, deadline }))) {
       await parts.leases.dispose(lease);
@@ -153,7 +161,14 @@ export function guardOf({ key, keys, revision }: Turn): Condition {
 interface Place {
   readonly key: string;
   readonly revision: number;
-  readonly isFirst: boolean;
+  readonly hasTurn: boolean;
+}
+
+/** A caller's wait in a queue. */
+interface Wait {
+  readonly name: string;
+  readonly maxHolders: number;
+  readonly deadline: Deadline;
 }
 
 /**
@@ -161,11 +176,11 @@ interface Place {
  */
 async function enter(
   parts: QueueParts,
-  { lease, name, value, deadline }: { lease: Lease; name: string; value: Uint8Array; deadline: Deadline },
+  { lease, name, value, maxHolders, deadline }: Wait & { lease: Lease; value: Uint8Array },
 ): Promise<Place> {
   const { values, caller } = parts;
   const key = `${name}/${lease.id.toString(16)}`;
-  const first = readHolder(name);
+  const first = readHolders(name, maxHolders);
   const transaction = values
     .if({ key, exists: false })
     .do(op.put(key, value, { lease }), first)
@@ -177,14 +192,14 @@ async function enter(
   const revision = done.succeeded ? done.revision : done.results[0]?.createRevision;
   if (revision === undefined) throw errorOf("mutexSessionExpired");
 
-  const [holder] = done.results[1].entries;
-  const isFirst = holder?.createRevision === revision;
-  if (!isFirst) checkHolder(parts, { name, holder, deadline });
-  return { key, revision, isFirst };
+  const holders = done.results[1].entries;
+  const hasTurn = holders.some(({ createRevision }) => createRevision === revision);
+  if (holders[0]?.createRevision !== revision) checkHolder(parts, { name, holder: holders[0], deadline });
+  return { key, revision, hasTurn };
 }
 
-function readHolder(name: string): Operation<Page> {
-  return op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });
+function readHolders(name: string, limit: number): Operation<Page> {
+  return op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit });
 }
 
 /** Throws if the first key of the queue has no lease, and warns if it has a lease but belongs to no waiter. */
@@ -205,38 +220,39 @@ function checkHolder(
 }
 
 /**
- * Resolves once a single read shows both that no earlier key is left in the queue and that this waiter's key still
- * exists.
+ * Resolves once a single read shows both that fewer than `maxHolders` earlier keys are left in the queue and that this
+ * waiter's key still exists. One of the nearest `maxHolders` must go before that, so no other deletion wakes it.
  */
 async function waitForEarlier(
   parts: QueueParts,
-  { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },
+  { name, turn, maxHolders, deadline }: Wait & { turn: Turn },
 ): Promise<void> {
   const { values, caller } = parts;
   const earlier = {
     sortBy: "createRevision",
     descending: true,
-    limit: 1,
+    limit: maxHolders,
     maxCreateRevision: turn.revision - 1,
   } as const;
 
-  const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier), readHolder(name));
+  const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier), readHolders(name, 1));
   for (;;) {
     const done = await retryUnavailable(caller, {
       run: () => read.commit(deadline.callOptions),
       signal: deadline.signal,
     });
     if (!done.succeeded) throw errorOf("mutexSessionExpired");
-    const last = done.results[0].entries[0];
-    if (last === undefined) return;
+    const nearest = done.results[0].entries;
+    if (nearest.length < maxHolders) return;
 
-    const [holder = last] = done.results[1].entries;
+    const holder = done.results[1].entries[0]!;
     checkHolder(parts, { name, holder, deadline });
 
-    // If the preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete
+    // If a preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete
     // that foreign key, so it is checked only once it is first in the queue.
-    const awaited = isForeign(name, last) ? holder : last;
-    await waitForDelete(parts, { key: awaited.keyBytes, after: done.revision, deadline });
+    const awaited = nearest.map((entry) => (isForeign(name, entry) && maxHolders === 1 ? holder : entry));
+    const target = maxHolders === 1 ? awaited[0]!.keyBytes : { prefix: `${name}/` };
+    await waitForDelete(parts, { target, keys: awaited.map(({ key }) => key), after: done.revision, deadline });
   }
 }
 
@@ -266,21 +282,21 @@ async function takeEtcd3Lock(
 
     refusePermanent(name, done.results[0]);
     if (!waits) return false;
-    await waitForDelete(parts, { key: name, after: done.revision, deadline });
+    await waitForDelete(parts, { target: name, keys: [name], after: done.revision, deadline });
   }
 }
 
 /**
- * Resolves when `key` is deleted after revision `after`, or when the watch cannot resume. The caller must then read
- * again.
+ * Resolves when one of `keys`, which lie in `target`, is deleted after revision `after`, or when the watch cannot
+ * resume. The caller must then read again.
  */
 async function waitForDelete(
   { watch }: QueueParts,
-  { key, after, deadline }: { key: Bytes; after: number; deadline: Deadline },
+  { target, keys, after, deadline }: { target: KeyTarget; keys: readonly string[]; after: number; deadline: Deadline },
 ): Promise<void> {
-  const watcher = watch(key, { startRevision: after + 1, only: "delete", signal: deadline.signal });
+  const watcher = watch(target, { startRevision: after + 1, only: "delete", signal: deadline.signal });
   try {
-    await watcher.next();
+    for await (const { key } of watcher) if (keys.includes(key)) break;
   } catch (error) {
     if (!needsReload(error)) throw error;
   } finally {

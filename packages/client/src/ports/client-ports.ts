@@ -43,5 +43,7 @@ export interface ClientPorts {
   readonly random: () => number;
   /** Returns a UUID from a secure random source, like `crypto.randomUUID`. Without it, writes carry no request IDs. */
   readonly randomId?: () => string;
+  /** Returns the time since 1970, like `Date.now`. Only the windows of rate limits use it. */
+  readonly dateMs?: () => number;
   readonly clockJumps?: ClockJumps;
 }

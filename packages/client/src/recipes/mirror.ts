@@ -21,13 +21,14 @@ import {
   type KeyTarget,
   unusedInRange,
 } from "../kv/index.ts";
-import { Deadline, errorOf } from "../lock/index.ts";
 import {
   Backoff,
   type CallOptions,
   callUsage,
   checkCallOptions,
+  Deadline,
   EtcdError,
+  errorOf,
   type HistoryPoint,
   isOtherCluster,
   isTransient,

@@ -3,8 +3,7 @@ import { decodeText } from "@etcd-ts/proto";
 import { checkCount, checkMilliseconds, checkSignal, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Bytes, Inspectable, ownGetters } from "../kv/index.ts";
 import type { Lease } from "../lease/index.ts";
-import { errorOf } from "../lock/index.ts";
-import { Backoff, EtcdError, needsReload } from "../rpc/index.ts";
+import { Backoff, EtcdError, errorOf, needsReload } from "../rpc/index.ts";
 import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./recipe-parts.ts";
 
 const ttlSecondsDefault = 10;

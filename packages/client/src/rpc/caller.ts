@@ -15,6 +15,7 @@ import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
+import { type OpenTelemetry, traced } from "./tracing.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 import { WriteWithId } from "./write-with-id.ts";
 
@@ -32,6 +33,7 @@ export interface CallerOptions extends ConnectionSettings {
   /** Whether writes carry request IDs where the cluster honours them. */
   readonly requestIds: boolean;
   readonly warnings: Warnings;
+  readonly openTelemetry?: OpenTelemetry | undefined;
 }
 
 /** Sends calls to one cluster. All components of a client share one caller. */
@@ -111,6 +113,21 @@ export class Caller {
     request: Partial<Request>,
     given?: CallOptions,
     onSend?: () => void,
+  ): Promise<Response> {
+    const { openTelemetry } = this.#options;
+    if (openTelemetry === undefined) return this.#call(method, request, given, onSend);
+
+    return traced(openTelemetry, method.path, (context) => {
+      const options = checkCallOptions(given);
+      return this.#call(method, request, { ...options, metadata: { ...context, ...options.metadata } }, onSend);
+    });
+  }
+
+  #call<Request, Response>(
+    method: MethodInfo<Request, Response>,
+    request: Partial<Request>,
+    given: CallOptions | undefined,
+    onSend: (() => void) | undefined,
   ): Promise<Response> {
     return new Promise<Response>((resolve, reject) => {
       if (this.#isClosed) return reject(closedError());

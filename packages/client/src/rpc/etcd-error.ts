@@ -63,6 +63,12 @@ export function throwAtCaller(error: unknown): never {
   throw copy;
 }
 
+/** Returns undefined for the error of a server that lacks a method, and throws any other. */
+export function undefinedIfUnimplemented(error: unknown): undefined {
+  if (error instanceof EtcdError && error.code === "unimplemented") return undefined;
+  throw error;
+}
+
 function codeOf({ grpc, text }: { readonly grpc: number; readonly text: string }): ErrorCode {
   const known = errorCodeOfText(text);
   if (known === "contextCanceled") return "canceled";

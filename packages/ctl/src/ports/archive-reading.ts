@@ -1,10 +1,5 @@
 /** Types for reading the keys of a past revision, from a cluster or from a backup archive. */
-import type { RangeRequest, RangeResponse } from "@etcd-ts/proto";
-
-/** A function that executes a Range request, and resolves to one page of keys. */
-export type ReadPage = (
-  request: Partial<RangeRequest>,
-) => Promise<Pick<RangeResponse, "kvs" | "more"> & { readonly count?: number }>;
+import type { ReadPage } from "@etcd-ts/client";
 
 /**
  * A callback that reads the state restored from an archive. `ttlOf` returns a lease's granted TTL in seconds, or 0 if

@@ -5,7 +5,7 @@ export type {
   RestoreOptions,
   RestoreSettings,
 } from "@etcd-ts/server/node";
-export type { ReadPage, UseArchive } from "./archive-reading.ts";
+export type { UseArchive } from "./archive-reading.ts";
 export type { Archives } from "./archives.ts";
 export { blockBytes, checksumBytes, type DataFile, type DataFiles, type InputFile } from "./data-files.ts";
 export type {

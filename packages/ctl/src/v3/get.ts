@@ -26,6 +26,9 @@ export const consistencyFlag: Flag = textFlag("consistency", "Linearizable(l) or
   choices: ["l", "s"],
 });
 
+/** The flag that makes the argument of `get` or `ls` a pattern. */
+export const patternFlag: Flag = switchFlag("pattern", 'Match keys: "*" stands for any text within one path segment');
+
 /** The flags of `get`. A `get` request inside `etcdctl txn` accepts them too. */
 export const getFlags: readonly Flag[] = [
   consistencyFlag,
@@ -138,7 +141,7 @@ export const getCommand: Command<Session> = {
   use: "get [options] <key> [range_end]",
   short: "Gets the key or a range of keys",
   group: helpTitles.keys,
-  flags: [...getFlags, ...decodeFlags, ...fromFlags],
+  flags: [...getFlags, patternFlag, ...decodeFlags, ...fromFlags],
   async run(session) {
     const { flags } = session;
     const request = rangeRequest(flags, session.args);
@@ -159,7 +162,10 @@ export const getCommand: Command<Session> = {
 
 async function readRange(session: Session, request: Partial<RangeRequest>): Promise<RangeResponse> {
   const { flags } = session;
-  if (fromFlags.some(({ name }) => flags.isSet(name))) {
+  if (flags.isOn("pattern") && (request.rangeEnd?.length !== 0 || request.key?.length === 0))
+    throw usageError("--pattern needs one argument as pattern, and excludes --prefix and --from-key");
+
+  if (flags.isOn("pattern") || fromFlags.some(({ name }) => flags.isSet(name))) {
     const { rangeFromSource } = await import("./sources/range-from-source.ts");
     return rangeFromSource(session, request);
   }

@@ -2,7 +2,7 @@
  * `etcdctl make-mirror`: copies keys to another cluster and then follows every change, for ever.
  */
 
-import { type RawClient, services } from "@etcd-ts/client";
+import { type RawClient, scanHistory, services } from "@etcd-ts/client";
 import { compareBytes } from "@etcd-ts/data";
 import {
   Compare,
@@ -25,7 +25,6 @@ import { fetchIdentity } from "./connect.ts";
 import { helpTitles } from "./help-titles.ts";
 import { fetchHeldKinds, warnOfLeftOut } from "./left-out.ts";
 import { ProgressLine } from "./progress-line.ts";
-import { scanHistory } from "./scan-history.ts";
 import type { Session } from "./session.ts";
 import { watchResponses } from "./watch-responses.ts";
 
@@ -229,10 +228,13 @@ class Mirror {
       deletions.push([left.key, { compare, success: [this.#delete(prevKv.key)] }]);
     };
 
+    const { caller } = await this.#session.client();
     let compacted = 0;
     while (this.#leftovers.size > 0 && compacted < revision) {
       const request = { key: this.#key, rangeEnd: this.#rangeEnd, prevKv: true, startRevision: compacted + 1 };
-      const found = await scanHistory(this.#session, { request, revision }, visit);
+      const found = await scanHistory(caller, { request, revision }, visit).catch((error: unknown) => {
+        throw this.#session.failure(error);
+      });
       if (found === 0) break;
       compacted = found;
     }

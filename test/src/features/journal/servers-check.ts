@@ -4,7 +4,9 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { EtcdClient as LibraryClient } from "@etcd-ts/client";
 import { bin, EtcdClient, eventually, type Message, PostgresProcess, ServerProcess } from "../../harness/index.ts";
+import { countAndHold } from "../../programs/client/index.ts";
 import { type ChecksOn, eagerCheckpoints, refusal, type Served, scratch, serve } from "./journal-fixture.ts";
 
 const run = (name: string, ...args: string[]) => promisify(execFile)(bin(name), args);
@@ -17,6 +19,32 @@ const namesOn = async ({ client }: Served) =>
  * The checks of journal server processes, by name. Each creates databases of its own, most in the shared PostgreSQL.
  */
 export const serverChecks: ChecksOn<PostgresProcess> = {
+  "a counter and a semaphore stay exact while leaders and the database are killed": async (t) => {
+    const postgres = await PostgresProcess.start();
+    t.defer(() => postgres.stop());
+    const all = await Promise.all(["a", "b", "c", "d"].map((name) => serve(t, { url: postgres.url(), name })));
+    const clients = [1, 2, 3].map(() => new LibraryClient({ endpoints: all.map(({ server }) => server.endpoint) }));
+    t.defer(() => Promise.all(clients.map((client) => client.close())));
+
+    const progress = async () => {
+      const count = () => clients[0]!.increment("stable/count", 0);
+      const before = await count();
+      await eventually("the count rises", async () => (await count()) > before + 300 || undefined);
+    };
+    const killLeader = async () => {
+      const statuses = await Promise.all(all.map(status));
+      const at = statuses.findIndex(({ leader, header }) => leader === header.memberId);
+      await all.splice(at, 1)[0]!.server.kill("SIGKILL");
+    };
+    const crashDatabase = () => postgres.crash().then(() => postgres.restart());
+
+    const faults = async () => {
+      for (const fault of [killLeader, crashDatabase, killLeader, crashDatabase]) await progress().then(fault);
+      await progress();
+    };
+    await countAndHold(clients, faults());
+  },
+
   "servers bootstrap together, share leases and tokens, and outlive a frozen leader": async (t, postgres) => {
     const url = await newJournal(postgres);
     const both = await Promise.all([serve(t, { url, name: "a" }), serve(t, { url, name: "b" })]);

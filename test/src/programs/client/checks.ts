@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdError, op } from "@etcd-ts/client";
+import { coordinationChecks } from "./coordination-checks.ts";
 
 /** A named check of one feature of the client. */
 export interface ClientCheck {
@@ -254,6 +255,7 @@ export const clientChecks: readonly ClientCheck[] = [
   { name: "locks", run: checkLocks },
   { name: "elections", run: checkElections },
   { name: "namespaces", run: checkNamespaces },
+  ...coordinationChecks,
   { name: "maintenance and members", run: checkMaintenance },
   { name: "users and roles", run: checkAccess },
 ];

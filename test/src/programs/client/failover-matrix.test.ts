@@ -32,6 +32,8 @@ const faults: Record<string, (cluster: SimulatedCluster, host: SimulatedHost) =>
 const requests: Record<string, (key: Uint8Array) => object> = {
   [KV.Range.path]: (key) => ({ key }),
   [KV.RangeStream.path]: (key) => ({ key }),
+  [services.Browse.List.path]: (prefix) => ({ prefix }),
+  [services.Browse.History.path]: (key) => ({ key }),
   [KV.Put.path]: (key) => ({ key }),
   [KV.DeleteRange.path]: (key) => ({ key }),
   [KV.Txn.path]: (key) => ({ success: [{ requestPut: { key } }] }),
@@ -76,6 +78,7 @@ const repeatable = allMethods.filter((method) => {
 const calls: Record<string, Call> = {
   ...Object.fromEntries(repeatable.map((method) => [method.path, callOf(method)])),
   update: (client, { key }) => client.json<number>().update(key, (count) => (count ?? 0) + 1),
+  increment: (client, { key }) => client.increment(key),
   transact: (client, { key }) => client.transact(async (attempt) => attempt.put(key, `${await attempt.get(key)}+`)),
   lock: (client, { key }) => client.withLock(key, async () => {}),
   "watch and put": (client, { key }) =>

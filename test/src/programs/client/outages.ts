@@ -1,12 +1,13 @@
 /**
  * Runs the client against three members that are killed, restarted and paused one at a time, while old revisions are
  * compacted. Writes may get no response, but the watchers must still see one history that contains every acknowledged
- * write.
+ * write, and a counter must be exact.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EtcdClient, EtcdError } from "@etcd-ts/client";
 import { ProcessCluster, type SeededRandom } from "../../harness/index.ts";
+import { countAndHold } from "./count-and-hold.ts";
 import { checkLocks } from "./cuts.ts";
 
 const watcherCount = 4;
@@ -28,15 +29,18 @@ export async function surviveOutages({
     connectTimeoutMs: 2_000,
   };
   using client = new EtcdClient(options);
+  using withoutIds = new EtcdClient({ ...options, requestIds: false });
   let isOver = false;
   try {
-    const working = Promise.all([
+    const faults = (async () => {
+      for (let round = 0; round < rounds; round++) await disturb(cluster, { random, round });
+      isOver = true;
+    })();
+    const [writeCount, lockCount] = await Promise.all([
       write(client, () => isOver),
       checkLocks({ isOver: () => isOver, cut: client, ttlSeconds: 15 }),
+      countAndHold([client, withoutIds], faults),
     ]);
-    for (let round = 0; round < rounds; round++) await disturb(cluster, { random, round });
-    isOver = true;
-    const [writeCount, lockCount] = await working;
     return { writeCount, lockCount };
   } finally {
     isOver = true;

@@ -57,6 +57,17 @@ describe("conveniences of the data commands", () => {
     assert.equal(await etcd.ctl("diff - --nested", "/a/copy: {db: {host: h}}"), "");
   });
 
+  test("ls and get match a pattern, in the cluster and in a file", async () => {
+    const file = "t/1/plan: a\nt/1/x/plan: b\nt/2/plan: c\nt/*: d";
+    await etcd.ctl("import -", file);
+    for (const from of ["", " --from -"]) {
+      assert.equal(await etcd.ctl(`ls t/*/plan --pattern${from}`, file), "t/1/plan\nt/2/plan\n");
+      assert.equal(await etcd.ctl(`get t/*/p* --pattern --order DESCEND --limit 1${from}`, file), "t/2/plan\nc\n");
+    }
+    assert.equal(await etcd.ctl("get t/*"), "t/*\nd\n");
+    await etcd.ctl("del t/ --prefix");
+  });
+
   test("--dest-prefix refuses to lose or double a slash, and to prune every key without --all", async () => {
     for (const [flags, message] of [
       ["--prefix /a/ --dest-prefix /b --prune", /would become "\/bx", which lacks a separator/],

@@ -142,6 +142,20 @@ test("the proxy responds to lease keep-alives even after the client has half-clo
   assert.deepEqual(ttls, [600, 600, 0]);
 });
 
+test("listings and histories stay inside the namespace, on every page", options, async () => {
+  await tenant.delete({ prefix: "" });
+  for (const key of ["a", "b/1", "c"]) await tenant.put(key, "inside");
+  const request = { delimiter: bytes("/"), limit: 2 };
+  const first = await tenant.call(services.Browse.List, request);
+  const second = await tenant.call(services.Browse.List, { ...request, from: first.next });
+  const names = [...first.items, ...second.items].map(({ kv, folder }) => text(kv?.key ?? folder));
+  assert.deepEqual([names, text(second.next)], [["a", "b/", "c"], ""]);
+
+  const { key, value } = (await tenant.history("a")).at(-1)!;
+  assert.deepEqual([key, value], ["a", "inside"]);
+  await tenant.delete({ prefix: "" });
+});
+
 test("usage and quotas stay inside the namespace", options, async () => {
   await tenant.put("q/dir/one", "1");
   const { total, rows } = await tenant.call(Quota.Usage, { prefix: bytes("q"), depth: 1 });

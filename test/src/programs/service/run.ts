@@ -21,6 +21,7 @@ import { missedIn, repeated, ticksOf } from "./history.ts";
 import { Instance } from "./instance.ts";
 import { checkNextJs } from "./next-js.ts";
 import { Ordeal, startThree } from "./ordeal.ts";
+import { checkTracing } from "./tracing.ts";
 
 const ordealTimeoutMs = 30 * 60_000;
 
@@ -41,6 +42,13 @@ export const main = defineSuite({
         isExclusive: true,
         run: async () => void (await run(await tested(), ["npm", "run", `test:${framework}`])),
       })),
+      {
+        name: "rate limit stores",
+        async run({ dir }) {
+          await run(await install("rate-limit", { dir, tarball: await tarball(), omitsDev: false }), ["npm", "test"]);
+        },
+      },
+      { name: "OpenTelemetry", run: async (t) => checkTracing(t, await tarball()) },
       { name: "ticks on PostgreSQL", ...ordeal, run: async (t) => onPostgres(t, await service(), options.ticks) },
       { name: "ticks on Raft", ...ordeal, run: async (t) => onRaft(t, await service(), options.ticks) },
       { name: "NestJS", needs: ["faketime"], isExclusive: true, run: async (t) => checkNest(t, await tarball()) },

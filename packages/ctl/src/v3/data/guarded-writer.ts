@@ -5,12 +5,11 @@
  * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot
  * guard a put, so the caller allows or refuses such a put in `beforeUnguardedPut`.
  */
-import { EtcdError, type RawClient, services } from "@etcd-ts/client";
+import { EtcdError, isTooLarge, type RawClient, services } from "@etcd-ts/client";
 import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp } from "@etcd-ts/proto";
 import { goQuote } from "../../text/index.ts";
 import { isDenied } from "../sources/cluster-source.ts";
-import { isTooLarge } from "../sources/read-keys.ts";
 
 /**
  * An upper bound on the bytes that wrapping a put in a guarded transaction adds to the request, excluding the second

@@ -2,14 +2,13 @@
  * Implements `Source` for a live cluster. It needs only Range, LeaseTimeToLive, MemberList (for kine) and permission to
  * read the keys.
  */
-import { EtcdError, type RawClient, services } from "@etcd-ts/client";
+import { browse, EtcdError, type RawClient, readKeys, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { commandError } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
 import { fetchHeldKinds } from "../left-out.ts";
 import type { Session } from "../session.ts";
 import { kineSource } from "./kine-source.ts";
-import { readKeys } from "./read-keys.ts";
 import type { Source } from "./source.ts";
 
 /** Selects a cluster and the revision to read. */
@@ -23,11 +22,8 @@ export interface ClusterChoice {
   readonly endpoint?: string | undefined;
   /** The revision to read. Default: the cluster's current revision. */
   readonly revision?: number | undefined;
-  /**
-   * Whether each request reads the latest revision instead of a fixed one. Counting keys is faster at the latest
-   * revision. Ignored if `revision` is set.
-   */
-  readonly followsLatest?: boolean | undefined;
+  /** Whether a member may respond from its local state, without a quorum. */
+  readonly serializable?: boolean | undefined;
 }
 
 /** A `Source` that reads a live cluster, with the ID of that cluster. */
@@ -35,21 +31,20 @@ export interface ClusterSource extends Source {
   readonly clusterId: bigint;
 }
 
-/** Connects to a cluster, and returns a source whose reads all use one revision, unless `followsLatest` is set. */
+/** Connects to a cluster, and returns a source whose reads all use one revision. */
 export async function openCluster(session: Session, choice: ClusterChoice): Promise<ClusterSource> {
   const client = await clientOf(session, choice.endpoint);
   const options = { timeoutMs: session.timeoutMs };
 
   // Use "/" in place of an empty key or "\0", because Kine on PostgreSQL rejects a zero byte.
-  const { readableKey } = choice;
+  const { readableKey, serializable = false } = choice;
   const key = readableKey.length <= 1 && !readableKey[0] ? bytesOf("/") : readableKey;
-  const { header } = await client.call(services.KV.Range, { key, countOnly: true }, options);
+  const { header } = await client.call(services.KV.Range, { key, countOnly: true, serializable }, options);
   const { clusterId = 0n, revision: currentRevision = 0 } = header ?? {};
   const revision = choice.revision ?? currentRevision;
 
-  const readRevision = choice.followsLatest === true ? (choice.revision ?? 0) : revision;
   const readPage = (request: Partial<RangeRequest>) =>
-    client.call(services.KV.Range, { revision: readRevision, ...request }, options).catch((error: unknown) => {
+    client.call(services.KV.Range, { revision, serializable, ...request }, options).catch((error: unknown) => {
       throw explained(error, { revision, currentRevision });
     });
 
@@ -62,6 +57,13 @@ export async function openCluster(session: Session, choice: ClusterChoice): Prom
     clusterId,
     revision,
     read: (range, readOptions) => readKeys(readPage, { ...range, ...readOptions }),
+    async *browse(request) {
+      try {
+        yield* browse(client.caller, { ...request, revision, serializable }, options);
+      } catch (error) {
+        throw explained(error, { revision, currentRevision });
+      }
+    },
     count: async (range) => (await readPage({ ...range, countOnly: true })).count,
     heldKinds: () => fetchHeldKinds(client, session.timeoutMs),
     async ttlOf(id) {

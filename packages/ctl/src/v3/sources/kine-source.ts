@@ -5,12 +5,12 @@
  * memory. Source: pkg/server of k3s-io/kine 0.13 and 0.17.
  */
 
+import type { ReadPage } from "@etcd-ts/client";
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import type { KeyValue } from "@etcd-ts/proto";
-import { keysBelow } from "@etcd-ts/proto";
-import type { ReadPage } from "../../ports/index.ts";
+import { isOpenEnd, keysBelow } from "@etcd-ts/proto";
 import { bytesOf, textOf } from "../../text/index.ts";
-import { isInRange, isOpenEnd, type KeyRange, type Source } from "./source.ts";
+import { isInRange, type KeyRange, type Source } from "./source.ts";
 
 /** The number of keys per Range request. It is the page size that kube-apiserver's clients use. */
 const pageKeys = 500;

@@ -1,4 +1,6 @@
 /** Opens a source of keys (a cluster, a backup or a file) by its name. */
+
+import { readKeys } from "@etcd-ts/client";
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
 import {
   type ArchiveSource,
@@ -13,13 +15,12 @@ import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { type ClusterChoice, openCluster } from "./cluster-source.ts";
 import { fileSource, readKeyFile } from "./file-source.ts";
-import { readKeys } from "./read-keys.ts";
 import { isSnapshot, openSnapshot } from "./snapshot-source.ts";
 import type { Source } from "./source.ts";
 import { parseSourceName, type SourceName, sourceFlags } from "./source-name.ts";
 
 /** A parsed source argument, and the options that apply to only one kind of source. */
-export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "followsLatest"> {
+export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "serializable"> {
   /** If set, the cluster whose history a backup archive must contain. Other kinds of source ignore it. */
   readonly cluster?: ArchiveSource["cluster"];
 }

@@ -2,14 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { browseSorted, type ReadPage, readKeys } from "@etcd-ts/client";
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import { KeyValue, keysBelow } from "@etcd-ts/proto";
 import fc from "fast-check";
-import type { ReadPage } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
-import { listFolder } from "../data/ls.ts";
 import { kineSource } from "./kine-source.ts";
-import { readKeys } from "./read-keys.ts";
 import { isInRange, type KeyRange, type Source } from "./source.ts";
 
 const everything = keysBelow(new Uint8Array());
@@ -86,13 +84,13 @@ test("readKeys() does not make the server count all remaining keys of the range 
   assert.ok(work.counted < 30_000, `${work.counted} keys were counted; plain paging counts 500,000`);
 });
 
-test("listFolder() counts the keys of large subfolders without fetching them all", async () => {
+test("browseSorted() counts the keys of large subfolders without fetching them all", async () => {
   const names = ["a", "b"].flatMap((folder) => numbered(1_000).map((name) => `/${folder}/${name}`));
   const { source, work } = fakeEtcd(names.map(bytesOf), new Uint8Array());
 
-  const entries = await collect(listFolder(source, { prefix: bytesOf("/"), separator: bytesOf("/") }));
+  const entries = await collect(browseSorted(source, { prefix: bytesOf("/"), delimiter: bytesOf("/") }));
   assert.deepEqual(
-    entries.map(({ keyCount }) => keyCount),
+    entries.map(({ count }) => count),
     [1_000, 1_000],
   );
   assert.equal(work.sent, 32);
@@ -118,7 +116,7 @@ test("kineSource() adds a version and a TTL to each key, omits kine's health key
   await assert.rejects(collect(lossy.read(everything)), /kine counted 1102 keys, but listed only 500/);
 });
 
-test("listFolder() counts the keys of any tree correctly, whichever folders it skips", async () => {
+test("browseSorted() counts the keys of any tree correctly, whichever folders it skips", async () => {
   const name = fc.array(fc.constantFrom(0x2f, 0x30, 0xff), { minLength: 1, maxLength: 7 });
   const names = fc.uniqueArray(name, { minLength: 60, maxLength: 200, selector: String });
 
@@ -132,21 +130,21 @@ test("listFolder() counts the keys of any tree correctly, whichever folders it s
     fc.pre(expected.size > 1);
 
     const { source } = fakeEtcd(sorted, isLarge ? largeValue : new Uint8Array());
-    const entries = await collect(listFolder(source, { prefix: new Uint8Array(), separator: Uint8Array.of(end) }));
+    const entries = await collect(browseSorted(source, { prefix: new Uint8Array(), delimiter: Uint8Array.of(end) }));
     assert.deepEqual(
-      entries.map((entry) => [entry.name.join(), entry.keyCount]),
+      entries.map((entry) => [(entry.kv?.key ?? entry.folder).join(), entry.count || undefined]),
       [...expected],
     );
   });
   await fc.assert(property);
 });
 
-test("listFolder() does not make the server count the remaining keys for each of many small folders", async () => {
+test("browseSorted() does not make the server count the remaining keys for each of many small folders", async () => {
   const names = numbered(500).flatMap((folder) => numbered(20).map((name) => `/${folder}/${name}`));
   const { source, work } = fakeEtcd(names.map(bytesOf), new Uint8Array());
 
-  const entries = await collect(listFolder(source, { prefix: bytesOf("/"), separator: bytesOf("/") }));
-  assert.deepEqual([entries.length, entries.every(({ keyCount }) => keyCount === 20)], [500, true]);
+  const entries = await collect(browseSorted(source, { prefix: bytesOf("/"), delimiter: bytesOf("/") }));
+  assert.deepEqual([entries.length, entries.every(({ count }) => count === 20)], [500, true]);
   assert.ok(work.counted < 100_000, `${work.counted} keys were counted; a request per folder counts 2,500,000`);
 });
 

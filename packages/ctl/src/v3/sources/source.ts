@@ -2,7 +2,10 @@
  * Defines Source, a fixed set of keys: a cluster at a revision, a snapshot, a backup at a point in time, or a file of
  * keys.
  */
+
+import { browseSorted, type SkipOptions } from "@etcd-ts/client";
 import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
+import { type browsepb, isBefore } from "@etcd-ts/proto";
 
 /**
  * A key range as in etcd's requests: an empty `rangeEnd` selects only `key`, and a single zero byte means no upper
@@ -13,23 +16,6 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The choices for reading a range. A source may ignore them. */
-export interface ReadOptions {
-  /** Whether the values may be omitted. */
-  readonly keysOnly: boolean;
-  /**
-   * Called between two pages, with the first key of the page that was just read. It may name a range that begins at or
-   * before the last key read, and whose remaining keys are not wanted.
-   */
-  readonly skip?: (pageStart: Uint8Array) => Promise<SkippedRange | undefined>;
-}
-
-/** The end of a range that a reader skips, and the number of keys in that range. */
-export interface SkippedRange {
-  readonly rangeEnd: Uint8Array;
-  readonly keyCount: number;
-}
-
 /** An open source, which can be read any number of times. */
 export interface Source {
   /** The revision at which the source is read; 0 if the source has no revisions. */
@@ -37,7 +23,9 @@ export interface Source {
   /** The parsed file, if the source is a text file. Such a file may hold only some of a cluster's keys. */
   readonly file?: KeyFile;
   /** Yields the keys of a range in key order. */
-  read(range: KeyRange, options?: ReadOptions): AsyncIterable<KeyRecord>;
+  read(range: KeyRange, options?: SkipOptions): AsyncIterable<KeyRecord>;
+  /** Lists folders or pattern matches. Present only on a source that does so faster than `browseSorted`. */
+  browse?(request: Partial<browsepb.BrowseRequest>): AsyncIterable<browsepb.BrowseItem>;
   /** Counts the keys of a range. Present only on a source with an index, which can start a read at any key cheaply. */
   count?(range: KeyRange): Promise<number>;
   /** Returns the optional kinds of state that the source holds besides keys; undefined if that is unknown. */
@@ -46,15 +34,24 @@ export interface Source {
   ttlOf?(lease: bigint): Promise<number | undefined>;
 }
 
-/** Returns whether a range end means that there is no upper bound. */
-export function isOpenEnd(rangeEnd: Uint8Array): boolean {
-  return rangeEnd.length === 1 && rangeEnd[0] === 0;
+/** Yields the keys and folders of a source that `Browse.List` would list. */
+export function browseSource(
+  source: Source,
+  request: Partial<browsepb.BrowseRequest>,
+): AsyncIterable<browsepb.BrowseItem> {
+  return source.browse?.(request) ?? browseSorted(source, request);
+}
+
+/** Returns the beginning that all keys which match a pattern have in common. */
+export function patternHead(pattern: Uint8Array): Uint8Array {
+  const star = pattern.indexOf(0x2a);
+  return star < 0 ? pattern : pattern.subarray(0, star);
 }
 
 /** Returns whether a key sorts after all keys of a range. */
 export function isAfter(key: Uint8Array, range: KeyRange): boolean {
   if (range.rangeEnd.length === 0) return compareBytes(key, range.key) > 0;
-  return !isOpenEnd(range.rangeEnd) && compareBytes(key, range.rangeEnd) >= 0;
+  return !isBefore(key, range.rangeEnd);
 }
 
 /** Returns whether a range contains a key. */

@@ -1,11 +1,38 @@
 /** Reads the keys of a range at one revision, in pages whose size adapts to the size of the values. */
 
-import { EtcdError } from "@etcd-ts/client";
-import type { KeyValue, RangeRequest } from "@etcd-ts/proto";
-import { successor } from "@etcd-ts/proto";
-import type { ReadPage } from "../../ports/index.ts";
-import { prefixEnd } from "../../text/index.ts";
-import { isAfter, isOpenEnd, type KeyRange, type ReadOptions } from "./source.ts";
+import {
+  isBefore,
+  isOpenEnd,
+  type KeyValue,
+  prefixEnd,
+  type RangeRequest,
+  type RangeResponse,
+  successor,
+} from "@etcd-ts/proto";
+import type { Interval } from "../kv/index.ts";
+import { EtcdError } from "../rpc/index.ts";
+
+/**
+ * A function that executes a Range request, and resolves to one page of keys.
+ * @internal
+ */
+export type ReadPage = (
+  request: Partial<RangeRequest>,
+) => Promise<Pick<RangeResponse, "kvs" | "more"> & { readonly count?: number }>;
+
+/**
+ * The parts of a range that its reader does not need. A source may return them nevertheless.
+ * @internal
+ */
+export interface SkipOptions {
+  /** Whether the values may be omitted. */
+  readonly keysOnly: boolean;
+  /**
+   * Called between two pages, with the first key of the page that was just read. It may name a range that begins at or
+   * before the last key read, and whose remaining keys are not wanted, with the number of its keys if that is known.
+   */
+  readonly skip?: (pageStart: Uint8Array) => Promise<{ rangeEnd: Uint8Array; keyCount: number } | undefined>;
+}
 
 /** The number of keys in the first page. It is small, because the size of the values is not known yet. */
 const firstPageKeys = 16;
@@ -30,10 +57,11 @@ interface Window {
  * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic
  * time. So while many keys remain, each request is limited to a narrower range (a `Window`). Windows are nested, and
  * cover increasingly long prefixes of the last key read.
+ * @internal
  */
 export async function* readKeys(
   readPage: ReadPage,
-  { skip, ...range }: KeyRange & Partial<ReadOptions & Pick<RangeRequest, "revision">>,
+  { skip, ...range }: Interval & Partial<SkipOptions & Pick<RangeRequest, "revision">>,
 ): AsyncGenerator<KeyValue, undefined> {
   const windows: Window[] = [{ rangeEnd: range.rangeEnd, prefixLength: 0 }];
   let { key } = range;
@@ -71,7 +99,7 @@ export async function* readKeys(
 
     key = skipped.rangeEnd;
     if (skipped.keyCount >= skippedKeysMin) limit = firstPageKeys;
-    while (windows.length > 0 && isAfter(key, { key, rangeEnd: windows.at(-1)!.rangeEnd })) windows.pop();
+    while (windows.length > 0 && !isBefore(key, windows.at(-1)!.rangeEnd)) windows.pop();
   }
 }
 
@@ -82,13 +110,15 @@ export async function* readKeys(
 function narrowed(outer: Window, key: Uint8Array): Window | undefined {
   for (let prefixLength = outer.prefixLength + 1; prefixLength < key.length; prefixLength++) {
     const rangeEnd = prefixEnd(key.subarray(0, prefixLength));
-    if (!isOpenEnd(rangeEnd) && !isAfter(rangeEnd, { key, rangeEnd: outer.rangeEnd }))
-      return { rangeEnd, prefixLength };
+    if (!isOpenEnd(rangeEnd) && isBefore(rangeEnd, outer.rangeEnd)) return { rangeEnd, prefixLength };
   }
   return undefined;
 }
 
-/** Returns whether a request or its response exceeded a size limit of the server, a proxy or the client. */
+/**
+ * Returns whether a request or its response exceeded a size limit of the server, a proxy or the client.
+ * @internal
+ */
 export function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;
   // gRPC's message-size errors contain the sizes, so they match no fixed etcd error text and may get only a generic

@@ -4,7 +4,8 @@
  */
 import { type grpcCodes, wireErrors } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
-import { type CallOptions, EtcdError } from "../rpc/index.ts";
+import type { CallOptions } from "./call-options.ts";
+import { EtcdError } from "./etcd-error.ts";
 
 /** A timeout combined with abort signals; the first to fire cancels the wait. Call `end` when the wait is over. */
 export class Deadline {

@@ -1,6 +1,9 @@
 /** Retries idempotent requests, such as those of locks and elections, during an outage. */
 import { grpcCodes } from "@etcd-ts/proto";
-import { Backoff, type Caller, EtcdError, isStaleToken } from "../rpc/index.ts";
+import { Backoff } from "./backoff.ts";
+import type { Caller } from "./caller.ts";
+import { EtcdError } from "./etcd-error.ts";
+import { isStaleToken } from "./retry-rules.ts";
 
 /**
  * Repeats a request, with backoff, while the cluster is unavailable. Rejects when the signal aborts, which it must do
