@@ -6,7 +6,7 @@
  */
 
 import type { BasicStatus } from "@etcd-ts/raft";
-import type { PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
+import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 import type { TokenDigests } from "../state/auth/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
@@ -22,12 +22,14 @@ import type { WitnessLink } from "./raft/witness-link.ts";
 import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 
 /** Carries requests between members that have no peer ports. */
-export interface PeerRelay extends Pick<PeerNetwork, "request"> {
+export interface PeerRelay {
+  /** Resolves with a member's response, whatever its status. The timeout restarts while `isAwaited` returns true. */
+  request(to: bigint, request: PeerRequest, isAwaited?: () => boolean): Promise<PeerResponse>;
   /**
-   * Sets the handler for requests that the member does not handle itself. The handler returns undefined for unknown
+   * Adds a handler for requests that the member does not handle itself. The handler returns undefined for unknown
    * requests.
    */
-  serve(handler: (request: PeerRequest) => PeerResponse | undefined): void;
+  serve(handler: (request: PeerRequest) => PeerResponse | Promise<PeerResponse> | undefined): void;
 }
 
 /**

@@ -2,9 +2,16 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { EtcdServer, type EtcdServerOptions } from "@etcd-ts/embedded";
-import { binFolder, eventually, type PostgresProcess, type Resources, runProgram } from "../../harness/index.ts";
+import {
+  binFolder,
+  eventually,
+  inProcessEtcdctl,
+  type PostgresProcess,
+  type Resources,
+  runProgram,
+} from "../../harness/index.ts";
 import { type ChecksOn, scratch, serve } from "./journal-fixture.ts";
 import { password, type TestDatabase } from "./test-database.ts";
 
@@ -128,6 +135,22 @@ export const embeddedChecks: ChecksOn<PostgresProcess> = {
     const args = ["-e", program, postgres.url(await postgres.createDatabase())];
     const { stdout, stderr } = await runProgram(process.execPath, args, { cwd: dirname(binFolder) });
     assert.equal(stdout + stderr, "1\n");
+  },
+
+  "history --who searches every server, with or without a port": async (t, postgres) => {
+    const url = postgres.url(await postgres.createDatabase());
+    const folder = scratch(t);
+    const entry = await embed(t, { postgres: url, listen: true });
+    const portless = await embed(t, { postgres: url, flags: { "audit-log": join(folder, "portless") } });
+    // This server advertises a URL that leads to another one, as the default `localhost:2379` does on another host.
+    const flags = ["--audit-log", join(folder, "standalone"), "--advertise-client-urls", entry.urls[0]!];
+    const standalone = await serve(t, { url, flags });
+    await portless.client().put("flag", "1");
+    await standalone.put("flag", "2");
+
+    const history = await inProcessEtcdctl.at(entry.urls[0]!).text("history flag --who");
+    assert.match(history, /"1"\t\S+Z\t-\t-\tlocal\n.*"2"\t\S+Z\t-\t-\t127\.0\.0\.1\n/);
+    assert.match(history, /Warning: member m1 \(\w+\) does not write an audit log/);
   },
 
   "only a journal that an embedded server created compacts by default": async (t, postgres) => {

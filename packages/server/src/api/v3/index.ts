@@ -1,4 +1,5 @@
 export type { AuditSearch } from "./audit.ts";
+export { relaySearch } from "./audit-relay.ts";
 export type { Caller, CallObserver } from "./caller.ts";
 export { retryDelayOf } from "./fail-call.ts";
 export { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";

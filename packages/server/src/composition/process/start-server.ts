@@ -20,6 +20,7 @@ import {
 import { MachineMonitor } from "../../api/legacy/index.ts";
 import { declareVersionMetrics } from "../../api/ops/index.ts";
 import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
+import { relaySearch } from "../../api/v3/index.ts";
 import { isLegacy, reportedVersions, type ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import { type FullMember, startMember } from "../../features/index.ts";
@@ -258,9 +259,12 @@ function createApis(member: FullMember, parts: ApiParts) {
     member,
   );
 
+  const { relay } = member.cluster;
+  const searchAudit = relay === undefined ? audit?.search : relaySearch({ member, relay, searchOwn: audit?.search });
+
   const login = { ...ports, passwords, signer, ...certificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const apis = { login, v2, opsFor, tlsStatus, searchAudit: audit?.search, auditFailure: audit?.failure };
+  const apis = { login, v2, opsFor, tlsStatus, searchAudit, auditFailure: audit?.failure };
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
 
   const accessWarnings = () => clients.access.warnings();

@@ -79,13 +79,11 @@ export class JournalCluster implements ClusterOperations {
   readonly peerHashes: PeerHashes;
   readonly tokenDigests: TokenDigests;
   readonly relay: PeerRelay = {
-    request: (id, request) => this.#parts.mailbox.request(id, request),
-    serve: (handler) => {
-      this.#relayed = handler;
-    },
+    request: (id, request, isAwaited) => this.#parts.mailbox.request(id, request, isAwaited),
+    serve: (handler) => void this.#relayed.push(handler),
   };
   #served: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
-  #relayed: Parameters<PeerRelay["serve"]>[0] | undefined;
+  readonly #relayed: Parameters<PeerRelay["serve"]>[0][] = [];
   readonly #parts: JournalClusterParts;
   readonly #leaseCalls: LeaseCalls;
   readonly #versions: VersionMonitor;
@@ -183,7 +181,7 @@ export class JournalCluster implements ClusterOperations {
     const state = { membership, store, v2, version: options.version };
     return (
       this.#served?.(request) ??
-      this.#relayed?.(request) ??
+      this.#relayed.map((handler) => handler(request)).find((response) => response !== undefined) ??
       servePeer({ ...state, linearizableRead, ...operations }, request)
     );
   }

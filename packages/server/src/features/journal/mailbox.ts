@@ -5,7 +5,7 @@
  *
  *   | 8 bytes to | 8 bytes from | 8 bytes request ID | 2 bytes status, 0 for a request | 1 byte length | method and path | body |
  *
- * Bounds: at most `pendingMax` requests wait, each for at most `timeoutMs`.
+ * Bounds: at most `pendingMax` requests wait, each for at most `timeoutMs` unless its sender extends that.
  */
 import { decodeText, encodeText } from "@etcd-ts/proto";
 import type { Clock, PeerRequest, PeerResponse, Random, Timer } from "../../ports/index.ts";
@@ -41,7 +41,7 @@ interface Letter {
 }
 
 interface Pending {
-  readonly timer: Timer;
+  timer: Timer;
   settle(outcome: PeerResponse | Error): void;
 }
 
@@ -61,17 +61,25 @@ export class Mailbox {
     return this.#pending.size > 0;
   }
 
-  /** Resolves with the response of a server, whatever its status. Rejects if none arrives in time. */
-  request(to: bigint, { method, path, body }: PeerRequest): Promise<PeerResponse> {
+  /**
+   * Resolves with the response of a server, whatever its status. Rejects if none arrives in time. The timeout restarts
+   * while `isAwaited` returns true.
+   */
+  request(to: bigint, { method, path, body }: PeerRequest, isAwaited?: () => boolean): Promise<PeerResponse> {
     const { clock, timeoutMs } = this.#parts;
     const id = this.#nextId++;
     return new Promise((resolve, reject) => {
       if (this.#pending.size >= pendingMax || !this.#send({ to, id, status: 0, line: `${method} ${path}`, body })) {
         return reject(new Error("too many requests are waiting for the journal"));
       }
-      const timer = clock.setTimer(timeoutMs, () => this.#settle(id, new Error("the server did not respond in time")));
+
+      const onTimeout = (): void => {
+        if (isAwaited?.()) pending.timer = clock.setTimer(timeoutMs, onTimeout);
+        else this.#settle(id, new Error("the server did not respond in time"));
+      };
       const settle = (outcome: PeerResponse | Error) => (outcome instanceof Error ? reject(outcome) : resolve(outcome));
-      this.#pending.set(id, { timer, settle });
+      const pending = { timer: clock.setTimer(timeoutMs, onTimeout), settle };
+      this.#pending.set(id, pending);
     });
   }
 
