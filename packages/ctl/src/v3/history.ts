@@ -39,7 +39,9 @@ Compacted revisions are not shown, except for the value that the key had at the 
       throw session.failure(error);
     });
 
-    const authors = wantsAuthors ? await findAuthors(session, { key, changes }) : undefined;
-    session.show(historyView(changes.slice(-limit), authors));
+    const shown = changes.slice(-limit);
+    const who = wantsAuthors ? await findAuthors(session, { key, changes, shown }) : undefined;
+    session.show(historyView(shown, who?.authors));
+    if (who?.failure !== undefined) throw who.failure;
   },
 };

@@ -9,6 +9,7 @@ import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { EtcdClient, services } from "@etcd-ts/client";
+import { EtcdServer } from "@etcd-ts/embedded";
 import { quorumProbe, RangeRequest, WatchCreateRequest } from "@etcd-ts/proto";
 import {
   bin,
@@ -140,6 +141,46 @@ test("history --who finds the audit record of a transaction that was applied but
   assert.match(await response.text(), /larger than max; the request was applied: revision 3/);
   for (const key of ["big/first", "big/last"])
     assert.match(await inProcessEtcdctl.at(endpoint).text(`history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
+});
+
+test("history --who fails if a shown change has no author, unless that change is an expiry", async (t) => {
+  const dataDir = freshDirectory(t);
+  await using unaudited = await EtcdServer.start({ dataDir });
+  await unaudited.client().put("k", "1");
+  await unaudited.stop();
+
+  await using server = await EtcdServer.start({ dataDir, listen: true, flags: { "audit-log": join(dataDir, "log") } });
+  await server.client().put("k", "2", { ttlSeconds: 60 });
+  await server.advance(120_000);
+
+  const etcdctl = inProcessEtcdctl.at(server.urls[0]!);
+  const { code, stdout, stderr } = await etcdctl.run("history k --who");
+  assert.deepEqual([code, stdout.match(/PUT|DELETE/g)], [1, ["PUT", "PUT", "DELETE"]]);
+  assert.match(stderr, /^Error: unknown author of revision 2: no running member has a record/);
+  assert.equal((await etcdctl.run("history k --who --limit 2")).code, 0);
+});
+
+test("history --who reports a member whose URL leads to another, and then takes no deletion for an expiry", async (t) => {
+  const flags = { "audit-log": join(freshDirectory(t), "log") };
+  await using cluster = await EtcdServer.startCluster(3, { listen: true, flags });
+  const first = cluster.members[0]!;
+  const last = cluster.members[2]!;
+  await last.stop();
+  await using _successor = await EtcdServer.start({ listen: Number(new URL(last.urls[0]!).port), flags });
+  await first.client().put("k", "1", { ttlSeconds: 60 });
+
+  const etcdctl = inProcessEtcdctl.at(first.urls[0]!);
+  const warned = await etcdctl.run("history k --who");
+  assert.match(warned.stderr, /^Warning: .* member m3 \(its client URL \S+ leads to another member\)\n$/);
+  assert.equal(warned.code, 0);
+
+  await eventually("the key expires", async () => {
+    await cluster.advance(120_000);
+    return (await first.client().get("k")) === undefined || undefined;
+  });
+  const failed = await etcdctl.run("history k --who");
+  assert.match(failed.stderr, /Error: unknown author of revision 3: not every member's audit log was searched/);
+  assert.equal(failed.code, 1);
 });
 
 test("the audit log can go to standard output, and includes reads with --audit-log-reads", async (t) => {
