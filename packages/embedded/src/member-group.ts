@@ -9,6 +9,9 @@ import type { ClusterMember } from "./cluster-member.ts";
 import { RestartableMember } from "./restartable-member.ts";
 import type { LocalClientOptions } from "./server-options.ts";
 
+/** The limit on the name of an actor, which every audit line of its client repeats. */
+const actorLengthMax = 256;
+
 /** Starts, clones and stops the members of an embedded cluster, and creates their clients. */
 export class MemberGroup {
   /** The public handles of the members, in member order. */
@@ -69,17 +72,23 @@ export class MemberGroup {
   }
 
   /** Returns a client that connects in memory. Stopping the group closes it. */
-  client(options: LocalClientOptions = {}, members = this.#members): EtcdClient {
-    const onWarning = options?.onWarning ?? members[0]?.options.warn;
+  client(given?: LocalClientOptions, members = this.#members): EtcdClient {
+    const { actor, ...options } = given ?? {};
+    if (actor !== undefined && (typeof actor !== "string" || actor.length > actorLengthMax))
+      throw new TypeError(`actor must be a string of at most ${actorLengthMax} characters`);
+
+    const onWarning = options.onWarning ?? members[0]?.options.warn;
     const warn = onWarning ?? emitWarning;
     for (const name of ["endpoints", "tls", "ports"]) {
-      if (Reflect.get(Object(options), name) !== undefined) warn(`client() ignores ${name}: it connects in memory`);
+      if (Reflect.get(options, name) !== undefined) warn(`client() ignores ${name}: it connects in memory`);
     }
 
     const endpoints = members.flatMap(({ latest }) => latest.member.options.advertiseClientUrls.slice(0, 1));
     // Look at the client's own members first, because flags can make all members advertise the same URL.
     const candidates = [...members, ...this.#members];
-    const transport: ClientPorts["transport"] = { connect: async (target) => memberAt(target, candidates).connect() };
+    const transport: ClientPorts["transport"] = {
+      connect: async (target) => memberAt(target, candidates).connect(actor),
+    };
     const client = new EtcdClient({
       ...options,
       ...(onWarning && { onWarning }),

@@ -70,4 +70,10 @@ export interface EtcdServerOptions {
 }
 
 /** Options of a client that connects to an embedded server in memory. */
-export type LocalClientOptions = Omit<EtcdClientOptions, "endpoints" | "tls" | "ports">;
+export interface LocalClientOptions extends Omit<EtcdClientOptions, "endpoints" | "tls" | "ports"> {
+  /**
+   * On whose behalf the client acts, such as a user of your service, in at most 256 characters. It appears in the audit
+   * log and in `etcdctl history --who`. It is not verified, and grants no permission.
+   */
+  readonly actor?: string | undefined;
+}

@@ -6,7 +6,7 @@ import { leaseName, type View } from "./view.ts";
 import { eventName } from "./watch-view.ts";
 
 const titles = ["revision", "change", "version", "lease", "value"];
-const authorTitles = ["time", "user", "certificate", "address"];
+const authorTitles = ["time", "user", "certificate", "address", "actor"];
 
 /**
  * Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made
@@ -46,7 +46,9 @@ export function historyView(
       changes.map((event) => {
         const [revision, change, version, lease, value, ...author] = rowOf(event);
         const rest = change === "DELETE" ? "" : `"Version" : ${version}\n"Lease" : "${lease}"\n"Value" : ${value}\n`;
-        const who = author.map((cell, at) => `"${["Time", "User", "Certificate", "Address"][at]}" : "${cell}"\n`);
+        const who = author.map(
+          (cell, at) => `"${["Time", "User", "Certificate", "Address", "Actor"][at]}" : "${cell}"\n`,
+        );
         return `"Revision" : ${revision}\n"Change" : ${change}\n${rest}${who.join("")}\n`;
       }),
   };
@@ -61,5 +63,6 @@ function changeCells(event: mvccpb.Event): string[] {
 /** Returns the cells that identify a change's author. They are escaped, because clients choose the names. */
 function authorCells(author: inspectpb.AuditedChange | undefined): string[] {
   const cells = [author?.time, author?.user, author?.certificate, author?.address];
-  return cells.map((cell) => goQuote(cell || "-").slice(1, -1));
+  // Most changes have no actor, so that last cell has no placeholder.
+  return [...cells.map((cell) => cell || "-"), author?.actor ?? ""].map((cell) => goQuote(cell).slice(1, -1));
 }

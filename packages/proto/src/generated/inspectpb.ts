@@ -90,6 +90,7 @@ export interface AuditedChange {
   address: string;
   method: string;
   revokedLease: string;
+  actor: string;
 }
 
 export function createAuditedChange(init: Partial<AuditedChange> = {}): AuditedChange {
@@ -101,6 +102,7 @@ export function createAuditedChange(init: Partial<AuditedChange> = {}): AuditedC
     address: init.address ?? "",
     method: init.method ?? "",
     revokedLease: init.revokedLease ?? "",
+    actor: init.actor ?? "",
   };
 }
 
@@ -113,11 +115,13 @@ export function sizeAuditedChange(message: AuditedChange): number {
   { const v = message.address; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.method; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.revokedLease; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.actor; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeAuditedChange(message: AuditedChange, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.actor; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
   { const v = message.revokedLease; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
   { const v = message.method; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
   { const v = message.address; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
@@ -136,6 +140,7 @@ export function readAuditedChange(r: Reader, end: number): AuditedChange {
   let address: string = "";
   let method: string = "";
   let revokedLease: string = "";
+  let actor: string = "";
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -146,10 +151,11 @@ export function readAuditedChange(r: Reader, end: number): AuditedChange {
       case 42: address = readString(r, end); break;
       case 50: method = readString(r, end); break;
       case 58: revokedLease = readString(r, end); break;
+      case 66: actor = readString(r, end); break;
       default: skipField(r, tag, { end, type: AuditedChange });
     }
   }
-  return { revision, time, user, certificate, address, method, revokedLease, };
+  return { revision, time, user, certificate, address, method, revokedLease, actor, };
 }
 
 /** Codec of etcdts.AuditedChange. */
@@ -161,6 +167,7 @@ export const AuditedChange: Codec<AuditedChange> = defineMessage<AuditedChange>(
   { number: 5, protoName: "address", localName: "address", goName: "Address", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 6, protoName: "method", localName: "method", goName: "Method", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "revoked_lease", localName: "revokedLease", goName: "RevokedLease", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 8, protoName: "actor", localName: "actor", goName: "Actor", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createAuditedChange, size: sizeAuditedChange, write: writeAuditedChange, read: readAuditedChange });
 
 /** Message etcdts.FindChangesResponse. */

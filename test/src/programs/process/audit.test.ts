@@ -29,6 +29,7 @@ const binary = bin("etcd");
 interface Line extends Record<"user" | "api" | "method" | "result", string> {
   readonly keys?: { readonly op: string; readonly key: string }[];
   readonly revision?: number;
+  readonly actor?: string;
 }
 
 const textIn = (folder: string) =>
@@ -181,6 +182,37 @@ test("history --who reports a member whose URL leads to another, and then takes 
   const failed = await etcdctl.run("history k --who");
   assert.match(failed.stderr, /Error: unknown author of revision 3: not every member's audit log was searched/);
   assert.equal(failed.code, 1);
+});
+
+test("an embedded client's actor is logged and shown as escaped text, and is not a user", async (t) => {
+  const folder = freshDirectory(t);
+  const flags = { "audit-log": join(folder, "log"), "bcrypt-cost": 4 };
+  await using server = await EtcdServer.start({ listen: true, flags, onWarning: assert.fail });
+  const forged = 'eve","user":"root\n\t"revision":2,"result":"ok"';
+  await server.client({ actor: "ann" }).put("k", "1");
+  await server.client({ actor: forged }).put("k", "2");
+  await server.client().put("k", "3");
+  const headers = { actor: "ann", "grpc-metadata-actor": "ann" };
+  const body = JSON.stringify({ key: btoa("k") });
+  await (await fetch(`${server.urls[0]}/v3/kv/put`, { method: "POST", headers, body })).text();
+
+  assert.deepEqual(
+    linesOf(textIn(folder)).map(({ user, actor }) => [user, actor]),
+    ["ann", forged, undefined, undefined].map((actor) => ["", actor]),
+  );
+  const etcdctl = inProcessEtcdctl.at(server.urls[0]!);
+  const rows = (await etcdctl.text("history k --who")).trimEnd().split("\n");
+  assert.deepEqual(
+    rows.map((row) => row.split("\t").slice(6).join(" ")),
+    ["- - local ann", `- - local ${JSON.stringify(forged).slice(1, -1)}`, "- - local", "- - 127.0.0.1"],
+  );
+
+  await server.client({ actor: "bob" }).call(services.Lock.Lock, { name: Buffer.from("l") });
+  assert.equal(linesOf(textIn(folder)).at(-1)?.actor, "bob");
+
+  for (const line of ["user add root:SECRET", "auth enable"]) await etcdctl.text(line);
+  await assert.rejects(server.client({ actor: "root" }).put("k", "4"), /user name is empty/);
+  for (const actor of [7, "a".repeat(257)]) assert.throws(() => server.client({ actor } as never), TypeError);
 });
 
 test("the audit log can go to standard output, and includes reads with --audit-log-reads", async (t) => {

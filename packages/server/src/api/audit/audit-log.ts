@@ -121,7 +121,7 @@ export class AuditLog {
     const last = this.#lastOrigins.get(client);
     if (last?.method === method && last.api === api && last.kind === kind && last.step === step) return last.fields;
     const who = { member: this.#member, user: client.user, certificate: client.commonName, address: client.address };
-    const fields = JSON.stringify({ ...who, api, kind, method, step }).slice(1, -1);
+    const fields = JSON.stringify({ ...who, actor: client.actor, api, kind, method, step }).slice(1, -1);
     this.#lastOrigins.set(client, { ...origin, fields });
     return fields;
   }

@@ -55,8 +55,8 @@ function lineAt(piece: string, index: number): Line | undefined {
 
 function changeOf(line: (Line & { step?: string }) | undefined, key: string): inspectpb.AuditedChange | undefined {
   if (line === undefined) return undefined;
-  const { revision = 0, time, user, certificate, address, method, step = method, keys = [] } = line;
-  const common = { revision, time, user, certificate, address, method };
+  const { revision = 0, time, user, certificate, address, actor = "", method, step = method, keys = [] } = line;
+  const common = { revision, time, user, certificate, address, actor, method };
   if (step === services.Lease.LeaseRevoke.path) return { ...common, revokedLease: String(line.args?.["id"]) };
   const mayCover = line.moreKeys !== undefined || keys.some((one) => one.key === key || one.rangeEnd !== undefined);
   return line.changed === true && mayCover ? { ...common, revokedLease: "" } : undefined;

@@ -23,6 +23,8 @@ export interface CallPeer extends PeerInfo {
      */
     readonly hasLeft?: (() => boolean) | undefined;
   };
+  /** The actor of an in-process connection. It is never read from a request, so no network client can set it. */
+  readonly actor?: string | undefined;
   /** Set for a call that another call makes internally, such as the Txn of a Lock call. */
   readonly isNested?: true;
   /** For a nested call, the method path of the outer call that made it. */

@@ -83,7 +83,8 @@ export class Callers {
     if (known?.user === user) return known;
     const certified = peer.tls?.isVerified === true ? peer.tls.certificate : peer.gateway;
     const address = known?.address ?? clientAddressOf(peer.address);
-    const client = { user, commonName: certified ? certificateName(certified, this.#usesSpiffe) : "", address };
+    const commonName = certified ? certificateName(certified, this.#usesSpiffe) : "";
+    const client = peer.actor ? { user, commonName, address, actor: peer.actor } : { user, commonName, address };
     this.#clients.set(peer, client);
     return client;
   }

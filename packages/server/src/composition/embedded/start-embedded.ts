@@ -101,8 +101,8 @@ export interface EmbeddedMember {
   readonly urls: readonly string[];
   /** Resolves if the member has stopped serving after a database failover, and must be stopped and started again. */
   readonly stale: Promise<unknown> | undefined;
-  /** Returns an in-process client connection, which uses no socket. */
-  connect(): ByteStream;
+  /** Returns an in-process client connection, which uses no socket. The audit log names its `actor`. */
+  connect(actor?: string): ByteStream;
   /** Returns a copy of the current data; undefined if the member uses a data directory. */
   copyData(): MemoryData | undefined;
   /** Waits briefly for in-flight requests, then stops the member and releases all its resources. */
@@ -172,8 +172,9 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     member: server.member,
     urls,
     stale: config.journal && server.ended,
-    connect: () => {
+    connect: (actor) => {
       const [near, far] = streamPair(world.connectionClock);
+      Object.assign(far.peer, { actor });
       server.accept(far);
       return near;
     },

@@ -15,6 +15,8 @@ export interface Client {
   readonly commonName: string;
   /** The IP address, without port or brackets; `local` for a Unix socket or an in-process client. */
   readonly address: string;
+  /** The name that the host program gave an in-process client. It is unverified, and only for the audit log. */
+  readonly actor?: string;
 }
 
 /** A request that is about to be served. Checks and observers get the same object, so they can use it as a map key. */
