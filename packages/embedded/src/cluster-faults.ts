@@ -32,6 +32,11 @@ export class ClusterFaults {
     );
   }
 
+  /** Returns whether a member can pass the renewal of a lease on to a leader. */
+  reachesLeader(member: RestartableMember): boolean {
+    return member.isRunning && this.#connected.includes(member) && this.leader !== undefined;
+  }
+
   /** Stops a member, and keeps its data. */
   async stop(member: RestartableMember): Promise<void> {
     await member.stop();

@@ -79,11 +79,16 @@ export class EtcdServer implements AsyncDisposable {
   /**
    * Advances the server's clock by `byMs`, during which no lease is renewed. Resolves once the leases that expire in
    * that time, and their keys, are deleted, and the clients from `client()` have lost those leases and their locks.
-   * Rejects with `postgres`.
+   * With `keepAlive`, those of them that are open and can reach a leader keep renewing. Rejects with `postgres`.
    */
-  async advance(byMs: number): Promise<void> {
+  async advance(byMs: number, options: { readonly keepAlive?: boolean } = {}): Promise<void> {
     if (!(Number.isFinite(byMs) && byMs >= 0)) throw new RangeError(`byMs must be a number of 0 or more, not ${byMs}`);
-    await this.#members.advance(byMs);
+
+    const { keepAlive = false, ...others } = options;
+    if (typeof options !== "object" || typeof keepAlive !== "boolean" || Object.keys(others).length > 0)
+      throw new TypeError("the only option of advance() is { keepAlive: true }");
+
+    await this.#members.advance(byMs, { keepAlive });
   }
 
   /**

@@ -12,6 +12,15 @@ import type { LocalClientOptions } from "./server-options.ts";
 /** The limit on the name of an actor, which every audit line of its client repeats. */
 const actorLengthMax = 256;
 
+/** How many times `advance` waits a millisecond for grants in flight. A busy client may always have one. */
+const grantWaitsMax = 200;
+
+/** The subscription of a client's `LeaseKeeper` to the jumps of the clock. */
+interface JumpListener {
+  (byMs: number, spared?: ReadonlySet<bigint>): Promise<void>;
+  renewals?(): { readonly ids: readonly bigint[]; readonly isGranting: boolean };
+}
+
 /** Starts, clones and stops the members of an embedded cluster, and creates their clients. */
 export class MemberGroup {
   /** The public handles of the members, in member order. */
@@ -22,18 +31,8 @@ export class MemberGroup {
   /** The clients that are open, or are still releasing their locks. */
   readonly #clients = new Set<EtcdClient>();
   readonly #created = new WeakSet<EtcdClient>();
-  readonly #jumpListeners = new Set<(byMs: number) => Promise<void>>();
-  readonly #clockJumps: ClockJumps = {
-    subscribe: (listener) => {
-      this.#jumpListeners.add(listener);
-      return () => this.#jumpListeners.delete(listener);
-    },
-    // Ask the leader directly, because a client's own member may be stopped or isolated.
-    timeToLive: (id) => {
-      const lessor = this.#faults.leader?.latest.member.lessor;
-      return lessor && (lessor.timeToLive(id)?.ttl ?? -1);
-    },
-  };
+  /** Map from the listener of each open client to the members that the client connects to. */
+  readonly #jumpListeners = new Map<JumpListener, readonly RestartableMember[]>();
 
   private constructor(world: EmbeddedWorld, members: readonly RestartableMember[]) {
     this.#world = world;
@@ -93,7 +92,7 @@ export class MemberGroup {
       ...options,
       ...(onWarning && { onWarning }),
       endpoints,
-      ports: { transport, clockJumps: this.#clockJumps },
+      ports: { transport, clockJumps: this.#clockJumpsFor(members) },
     });
 
     this.#created.add(client);
@@ -123,14 +122,25 @@ export class MemberGroup {
   }
 
   /** Advances the members' clock by `byMs` without waiting, and then updates the leases of the clients. */
-  async advance(byMs: number): Promise<void> {
+  async advance(byMs: number, { keepAlive }: { readonly keepAlive: boolean }): Promise<void> {
     this.#refuseOnJournal("advance() cannot move the database's clock");
+
+    // A lease that the leader has granted would expire if its client did not know of it yet.
+    for (let waits = 0; keepAlive && waits < grantWaitsMax; waits++) {
+      if (!this.#renewals().some(({ isGranting }) => isGranting)) break;
+      await new Promise<void>((resolve) => this.#world.connectionClock.setTimer(1, resolve));
+    }
+
+    // One extension has the effect of all the renewals in that time, which for hours would be thousands.
+    const spared = new Set(keepAlive ? this.#renewals().flatMap(({ ids }) => ids) : []);
+    const lessor = this.#faults.leader?.latest.member.lessor;
+    for (const id of spared) lessor?.postpone(id, byMs);
 
     await this.#world.leap(
       byMs,
       this.#members.map(({ latest }) => latest.member),
     );
-    await Promise.all([...this.#jumpListeners].map((listener) => listener(byMs)));
+    await Promise.all([...this.#jumpListeners.keys()].map((listener) => listener(byMs, spared)));
   }
 
   /** Closes all clients, stops the members, and cancels their timers. */
@@ -142,6 +152,27 @@ export class MemberGroup {
     await Promise.all(closing);
     await Promise.all(this.#members.map((member) => member.stop()));
     this.#world.clock.end();
+  }
+
+  #clockJumpsFor(members: readonly RestartableMember[]): ClockJumps {
+    return {
+      subscribe: (listener) => {
+        this.#jumpListeners.set(listener, members);
+        return () => this.#jumpListeners.delete(listener);
+      },
+      // Ask the leader directly, because a client's own member may be stopped or isolated.
+      timeToLive: (id) => {
+        const lessor = this.#faults.leader?.latest.member.lessor;
+        return lessor && (lessor.timeToLive(id)?.ttl ?? -1);
+      },
+    };
+  }
+
+  /** Returns the leases that each open client renews, except for clients that are cut off from the leader. */
+  #renewals() {
+    return [...this.#jumpListeners]
+      .filter(([, members]) => members.some((member) => this.#faults.reachesLeader(member)))
+      .flatMap(([listener]) => listener.renewals?.() ?? []);
   }
 
   #refuseOnJournal(problem: string): void {

@@ -90,6 +90,8 @@ export class LeaseKeeper implements LeaseKeeping {
   /** Leases with an unacknowledged renewal on the shared stream, in the order sent. */
   readonly #pending = new Set<Held>();
   #refusalCount = 0;
+  /** The number of grants in flight. */
+  #grantCount = 0;
   #timer: { cancel(): void; unref?(): void } | undefined;
   #timerMs = 0;
   /** The earliest time at which the shared keepalive stream may be reopened after a failure. */
@@ -99,7 +101,8 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#caller = caller;
     this.sessions = new Sessions(caller);
     this.#backoff = new Backoff(caller.ports.random, { minMs: backoffMinMs, maxMs: backoffMaxMs });
-    const unsubscribe = caller.ports.clockJumps?.subscribe(async (byMs) => this.#followJump(byMs));
+    const onJump = async (byMs: number, spared?: ReadonlySet<bigint>) => this.#followJump(byMs, spared);
+    const unsubscribe = caller.ports.clockJumps?.subscribe(Object.assign(onJump, { renewals: () => this.#renewals() }));
     caller.onClose((error) => {
       unsubscribe?.();
       this.sessions.onClose(this.#revoking);
@@ -116,9 +119,17 @@ export class LeaseKeeper implements LeaseKeeping {
     // taken long.
     let grantedMs = clock.nowMs();
     const request = { ttl: checkCount(ttlSeconds, "ttlSeconds"), id: checkLeaseOptions(options).id ?? 0n };
-    const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {
+    const granting = this.#caller.call(LeaseGrant, request, options, () => {
       grantedMs = clock.nowMs();
     });
+    this.#grantCount++;
+    const { id, ttl } = await granting.catch((error: unknown) => {
+      this.#grantCount--;
+      throw error;
+    });
+    // Not in `finally`, which would run some microtasks before the lease is held.
+    this.#grantCount--;
+
     const lease = new Lease({ id, ttlSeconds: ttl }, this);
     const earlier = this.#held.get(id);
     if (earlier !== undefined) this.#expire(earlier.lease);
@@ -253,10 +264,21 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#timer = undefined;
   }
 
-  /** Handles a jump of the cluster's clock: marks expired leases as lost, and renews the others before they expire. */
-  #followJump(byMs: number): void {
+  /** Returns the IDs of the leases that are being renewed, and whether a grant in flight may add one. */
+  #renewals(): { ids: bigint[]; isGranting: boolean } {
+    const renewed = [...this.#held.values()].filter(({ dueMs }) => dueMs !== Number.POSITIVE_INFINITY);
+    return { ids: renewed.map(({ lease }) => lease.id), isGranting: this.#grantCount > 0 };
+  }
+
+  /**
+   * Handles a jump of the cluster's clock: marks expired leases as lost, and renews the others before they expire. The
+   * `spared` leases have lost no time.
+   */
+  #followJump(byMs: number, spared: ReadonlySet<bigint> | undefined): void {
     const nowMs = this.#nowMs;
     for (const held of [...this.#held.values()]) {
+      if (spared?.has(held.lease.id)) continue;
+
       const ttl = this.#caller.ports.clockJumps?.timeToLive?.(held.lease.id);
       if (ttl !== undefined && ttl < 0) {
         this.#expire(held.lease);

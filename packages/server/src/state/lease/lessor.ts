@@ -292,6 +292,12 @@ export class Lessor {
     return leftMs <= 0;
   }
 
+  /** On the leader, postpones the expiry of a lease, so that it outlasts a leap of an embedded member's clock. */
+  postpone(id: bigint, byMs: number): void {
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) lease.expiryMs += byMs;
+  }
+
   /** Stops tracking expiry, because leadership is lost or in doubt. */
   demote(): void {
     this.#leading = false;
