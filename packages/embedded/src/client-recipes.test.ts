@@ -21,6 +21,22 @@ const address: StandardSchema<{ port: number }, { host: string; port: number }> 
 
 const contentsOf = (mirror: Mirror) => mirror.entries().map(({ key, value }) => `${key}=${value}`);
 
+test("advance() ends a counter's TTL and a rate limit's window, and counting goes on without the old markers", async () => {
+  await using server = await EtcdServer.start();
+  const client = server.client();
+  const rule = { limit: 1, windowMs: 86_400_000 };
+  const count = async () => [
+    await client.increment("a", 1, { ttlSeconds: 60 }),
+    (await client.rateLimit("b", rule)).resetsAt.getTime(),
+  ];
+
+  const [, resetsMs] = await count();
+  await server.advance(rule.windowMs + 11_000);
+  assert.equal(await client.count({ prefix: "" }), 0);
+  const [again, nextMs] = await count();
+  assert.ok(again === 1 && nextMs! > resetsMs!);
+});
+
 test("JSON values are validated when they are written and read", async () => {
   await using server = await EtcdServer.start();
   const client = server.client({ namespace: "app/" });

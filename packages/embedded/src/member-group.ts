@@ -15,11 +15,7 @@ const actorLengthMax = 256;
 /** How many times `advance` waits a millisecond for grants in flight. A busy client may always have one. */
 const grantWaitsMax = 200;
 
-/** The subscription of a client's `LeaseKeeper` to the jumps of the clock. */
-interface JumpListener {
-  (byMs: number, spared?: ReadonlySet<bigint>): Promise<void>;
-  renewals?(): { readonly ids: readonly bigint[]; readonly isGranting: boolean };
-}
+type JumpListener = Parameters<ClockJumps["subscribe"]>[0];
 
 /** Starts, clones and stops the members of an embedded cluster, and creates their clients. */
 export class MemberGroup {
@@ -33,6 +29,7 @@ export class MemberGroup {
   readonly #created = new WeakSet<EtcdClient>();
   /** Map from the listener of each open client to the members that the client connects to. */
   readonly #jumpListeners = new Map<JumpListener, readonly RestartableMember[]>();
+  #advancedMs = 0;
 
   private constructor(world: EmbeddedWorld, members: readonly RestartableMember[]) {
     this.#world = world;
@@ -92,7 +89,7 @@ export class MemberGroup {
       ...options,
       ...(onWarning && { onWarning }),
       endpoints,
-      ports: { transport, clockJumps: this.#clockJumpsFor(members) },
+      ports: { transport, clockJumps: this.#clockJumpsFor(members), dateMs: () => Date.now() + this.#advancedMs },
     });
 
     this.#created.add(client);
@@ -136,6 +133,7 @@ export class MemberGroup {
     const lessor = this.#faults.leader?.latest.member.lessor;
     for (const id of spared) lessor?.postpone(id, byMs);
 
+    this.#advancedMs += byMs;
     await this.#world.leap(
       byMs,
       this.#members.map(({ latest }) => latest.member),
@@ -172,7 +170,7 @@ export class MemberGroup {
   #renewals() {
     return [...this.#jumpListeners]
       .filter(([, members]) => members.some((member) => this.#faults.reachesLeader(member)))
-      .flatMap(([listener]) => listener.renewals?.() ?? []);
+      .flatMap(([listener]) => listener.renewals());
   }
 
   #refuseOnJournal(problem: string): void {

@@ -12,8 +12,9 @@ import { type Caller, type CallOptions, Deadline, EtcdError, retryUnavailable, t
 import { type Lifetime, SharedLeases } from "./shared-leases.ts";
 
 const timeoutMsDefault = 30_000;
-/** A client that has lost a swap within `rivalMs` pauses after each win, for so many of its round trips. */
-const yielding = { rivalMs: 1_000, roundTrips: 1.5, pauseMsMax: 100 } as const;
+/** After a lost swap, a client pauses after each of its next wins, for these numbers of its own round trips. */
+const yieldedTrips = [2, 4, 8];
+const yieldMsMax = 100;
 const markerLifetime: Lifetime = { group: "markers", ttlSeconds: 120, sharedMs: 60_000 };
 
 /** One call's change of a counter. */
@@ -40,8 +41,8 @@ interface Line {
   readonly calls: Set<Call>;
   readonly signal: AbortSignal;
   abort(): void;
-  /** The time at which a swap last failed, and the duration of the last swap. */
-  lostMs: number;
+  /** The number of swaps that have succeeded since one last failed, and the duration of the last swap. */
+  winCount: number;
   swapMs: number;
 }
 
@@ -110,7 +111,7 @@ export class Counters {
       if (this.#lines.get(name) === line) this.#lines.delete(name);
       controller.abort(null);
     };
-    const line = { key, calls: new Set<Call>(), signal: controller.signal, abort, lostMs: -Infinity, swapMs: 0 };
+    const line = { key, calls: new Set<Call>(), signal: controller.signal, abort, winCount: Infinity, swapMs: 0 };
     this.#lines.set(name, line);
     void this.#serve(line);
     return line;
@@ -128,8 +129,8 @@ export class Counters {
       if (line.calls.size === 0) break;
 
       // The winner learns the new value first, and would win every time.
-      if (clock.nowMs() - line.lostMs < yielding.rivalMs)
-        await this.caller.pause(Math.min(yielding.pauseMsMax, yielding.roundTrips * line.swapMs), undefined);
+      const trips = yieldedTrips[line.winCount++];
+      if (trips !== undefined) await this.caller.pause(Math.min(yieldMsMax, trips * line.swapMs), undefined);
 
       const contender = new Contender(this.caller, () => ({ signal: line.signal }));
       try {
@@ -178,7 +179,7 @@ export class Counters {
 
       signal.throwIfAborted();
       known = after;
-      line.lostMs = clock.nowMs();
+      line.winCount = 0;
       await contender.onLoss(key, line.swapMs);
     }
   }

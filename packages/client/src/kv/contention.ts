@@ -12,7 +12,8 @@ import { Backoff, type Caller, type CallOptions, Deadline, EtcdError } from "../
 const { LeaseGrant, LeaseRevoke, LeaseTimeToLive } = services.Lease;
 /** The time after which a queue moves on, although the first call has not ended. */
 const turnMsMax = 1_000;
-const lossesBeforeClaim = 4;
+/** A call claims a key after this many lost attempts that have taken this long together. */
+const claimAfter = { losses: 4, ms: 80 } as const;
 const claimSeconds = { min: 2, max: 10 } as const;
 /** A client looks for a claim on a key after this many commits to it, and this much time. */
 const checkEvery = { commits: 4, ms: 50 } as const;
@@ -41,6 +42,7 @@ export class Contender {
   #turn: { readonly name: string; pass(): void } | undefined;
   #claim: { readonly id: bigint; readonly untilMs: number } | undefined;
   #losses = 0;
+  #lostMs = 0;
 
   /** `options` returns the call's signal and remaining time, which end a wait with their error. */
   constructor(caller: Caller, options: () => CallOptions) {
@@ -61,7 +63,9 @@ export class Contender {
     const name = binaryText(key);
     return this.#waitFor(async (deadline) => {
       if (this.#turn?.name !== name) await this.#takeTurn(name, deadline);
-      if (++this.#losses >= lossesBeforeClaim) await this.#takeClaim(claimIdOf(name), { tookMs, deadline });
+      this.#lostMs += tookMs;
+      if (++this.#losses < claimAfter.losses || this.#lostMs < claimAfter.ms) return;
+      await this.#takeClaim(claimIdOf(name), { tookMs, deadline });
     });
   }
 

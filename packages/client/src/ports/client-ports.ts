@@ -29,8 +29,14 @@ export interface Transport {
 
 /** Reports that the cluster's clock has jumped forward, as an embedded server's does in tests. */
 export interface ClockJumps {
-  /** Calls `listener` after each jump and waits for it. Returns a function that removes the listener. */
-  subscribe(listener: (byMs: number) => Promise<void>): () => void;
+  /**
+   * Calls `listener` after each jump, with the leases that have lost no time, and waits for it. `renewals` returns the
+   * leases that the client renews, and whether it is being granted one. Returns a function that removes the listener.
+   */
+  subscribe(listener: {
+    (byMs: number, spared?: ReadonlySet<bigint>): Promise<void>;
+    renewals(): { readonly ids: readonly bigint[]; readonly isGranting: boolean };
+  }): () => void;
   /** Returns the seconds that a lease has left: -1 if it has expired, and undefined if the cluster has no leader. */
   timeToLive?(id: bigint): number | undefined;
 }

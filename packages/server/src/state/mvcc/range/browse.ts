@@ -16,6 +16,7 @@ import {
 import { successor } from "../../../lib/bytes.ts";
 import type { Slices } from "../../../lib/slices.ts";
 import { type Failure, failure } from "../failure.ts";
+import { countInLeaf } from "../key-index/count-at.ts";
 import type { Revision } from "../key-index/key-index.ts";
 import { intervalOf, type KeyInterval } from "../key-interval.ts";
 import type { RangeSource } from "./range-cursor.ts";
@@ -115,13 +116,18 @@ function* itemOf(
 function* countKeys({ index, revision, work, isAt }: RevisionView, interval: KeyInterval): Slices<number> {
   if (isAt(revision)) return index.count(interval);
 
-  let count = 0;
-  for (let start: Uint8Array | undefined = interval.start; ; yield) {
-    start = index.scan({ ...interval, start }, { revision, keysMax: slice.keysMax }, () => ++count > 0);
-    if (start !== undefined) continue;
-    work.spend(8 * (count % slice.keysMax));
-    return count;
+  let sum = 0;
+  for (let start: Uint8Array | undefined = interval.start; start !== undefined; ) {
+    if (work.isSpent) {
+      yield;
+      work.begin(slice);
+    }
+    const { count, examined, next } = countInLeaf(index, { start, end: interval.end }, revision);
+    work.spend(examined + seekBytes / 4);
+    sum += count;
+    start = next;
   }
+  return sum;
 }
 
 /** Returns one page of a key's changes, newest first. */
