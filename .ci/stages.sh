@@ -145,6 +145,7 @@ stage_musl() {
 
 stage_installed() {
   step downloading_suite installed
+  step downloading_suite service --only "rate limit stores,OpenTelemetry"
 }
 
 # Uses network namespaces, which root and most kernels allow. Without them, the suite says that it simulates the network.

@@ -91,8 +91,8 @@ async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));
   const strays = files.filter((file) => /\.test\.(js|ts|d\.ts)|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
-  // The example service's test is part of the example.
-  const unexpected = strays.filter((file) => file !== "examples/service/service.test.js");
+  // An example's test is part of the example.
+  const unexpected = strays.filter((file) => !/^examples\/[\w-]+\/\w+\.test\.js$/.test(file));
   assert.deepEqual(unexpected, []);
   const wanted =
     name === "etcd-ts" ? ["LICENSE", "bin/etcd", "docs/install.md", "examples/README.md"] : ["dist/bundle/LICENSE"];
