@@ -45,7 +45,10 @@ test("the server and the fallback list what a naive filter does, at the current 
   const query = fc.record({
     prefix: word("a/\xff", 0, 2),
     delimiter: fc.constantFrom("/", "/", "", "\xff", "//", "a/"),
-    pattern: fc.oneof(fc.constant(""), word("a/**\0\xff", 1, 5)),
+    pattern: fc.oneof(
+      fc.constant(""),
+      word("a/**\0\xff", 1, 5).map((one) => one.replaceAll(/\*+/g, "*")),
+    ),
   });
   const keySet = fc.uniqueArray(word("\0a//b\xff", 1, 6), { minLength: 40, maxLength: 120 });
 

@@ -29,7 +29,6 @@ export class MemberGroup {
   readonly #created = new WeakSet<EtcdClient>();
   /** Map from the listener of each open client to the members that the client connects to. */
   readonly #jumpListeners = new Map<JumpListener, readonly RestartableMember[]>();
-  #advancedMs = 0;
 
   private constructor(world: EmbeddedWorld, members: readonly RestartableMember[]) {
     this.#world = world;
@@ -89,7 +88,7 @@ export class MemberGroup {
       ...options,
       ...(onWarning && { onWarning }),
       endpoints,
-      ports: { transport, clockJumps: this.#clockJumpsFor(members), dateMs: () => Date.now() + this.#advancedMs },
+      ports: { transport, clockJumps: this.#clockJumpsFor(members), dateMs: () => this.#world.clock.wallMs() },
     });
 
     this.#created.add(client);
@@ -133,7 +132,6 @@ export class MemberGroup {
     const lessor = this.#faults.leader?.latest.member.lessor;
     for (const id of spared) lessor?.postpone(id, byMs);
 
-    this.#advancedMs += byMs;
     await this.#world.leap(
       byMs,
       this.#members.map(({ latest }) => latest.member),

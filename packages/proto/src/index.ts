@@ -61,7 +61,7 @@ export {
 export * from "./generated/index.ts";
 export * from "./go/index.ts";
 export { isGoClient } from "./go-client.ts";
-export { KeyWalk, patternBytesMax, type WalkStep } from "./key-walk.ts";
+export { KeyWalk, patternProblem, type WalkStep } from "./key-walk.ts";
 export {
   isSerializableRead,
   type MethodRules,

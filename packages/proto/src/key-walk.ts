@@ -7,7 +7,16 @@ import type { browsepb } from "./generated/index.ts";
 import { keysBelow, prefixEnd } from "./prefix-end.ts";
 
 /** The greatest length of a pattern and a delimiter together, which bounds the work for one key. */
-export const patternBytesMax = 1_024;
+const patternBytesMax = 1_024;
+
+/** Returns the error with which a listing is refused, if any. Elsewhere `**` spans segments, so it would mislead. */
+export function patternProblem({
+  pattern,
+  delimiter,
+}: Pick<browsepb.BrowseRequest, "pattern" | "delimiter">): "patternTooLong" | "patternDoubleStar" | undefined {
+  if (pattern.length + delimiter.length > patternBytesMax) return "patternTooLong";
+  return binaryText(pattern).includes("**") ? "patternDoubleStar" : undefined;
+}
 
 /** The verdict on one key. */
 export interface WalkStep {
@@ -39,7 +48,7 @@ export class KeyWalk {
     this.#delimiter = binaryText(request.delimiter);
 
     const segments = this.#delimiter === "" ? [pattern] : pattern.split(this.#delimiter);
-    this.#segments = pattern === "" ? [] : segments.map((segment) => segment.split(/\*+/));
+    this.#segments = pattern === "" ? [] : segments.map((segment) => segment.split("*"));
 
     this.scope = keysBelow(binaryBytes(binaryText(request.prefix) + pattern.split("*", 1)[0]));
     this.range = compareBytes(request.from, this.scope.key) > 0 ? { ...this.scope, key: request.from } : this.scope;

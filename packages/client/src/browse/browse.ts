@@ -1,7 +1,16 @@
 /** Lists folders and pattern matches: with `Browse.List`, or from sorted keys where that call is missing. */
-import { browsepb, compareBytes, emptyBytes, isBefore, KeyValue, KeyWalk, services } from "@etcd-ts/proto";
+import {
+  browsepb,
+  compareBytes,
+  emptyBytes,
+  isBefore,
+  KeyValue,
+  KeyWalk,
+  patternProblem,
+  services,
+} from "@etcd-ts/proto";
 import type { Interval } from "../kv/index.ts";
-import { type Caller, type CallOptions, undefinedIfUnimplemented } from "../rpc/index.ts";
+import { type Caller, type CallOptions, errorOf, undefinedIfUnimplemented } from "../rpc/index.ts";
 import { type ReadPage, readKeys, type SkipOptions } from "./read-keys.ts";
 
 const { BrowseItem, BrowseRequest } = browsepb;
@@ -61,6 +70,9 @@ export async function* browseSorted(
   fields: Partial<browsepb.BrowseRequest>,
 ): AsyncGenerator<browsepb.BrowseItem, void, undefined> {
   const request = BrowseRequest.create(fields);
+  const problem = patternProblem(request);
+  if (problem !== undefined) throw errorOf(problem);
+
   const walk = new KeyWalk(request);
   /** The keys that are being passed over, and the folder that they make up, if any. */
   let run: (Interval & { readonly folder: browsepb.BrowseItem | undefined }) | undefined;

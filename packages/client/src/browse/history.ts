@@ -5,7 +5,7 @@ import { scanHistory } from "./scan-history.ts";
 
 /** Options for reading a key's history. `timeoutMs` applies to each request. */
 export interface HistoryOptions extends CallOptions {
-  /** Maximum number of changes to return, counted from the newest. */
+  /** Maximum number of changes to return, counted from the newest. 0 means all. */
   readonly limit?: number | undefined;
 }
 

@@ -1,5 +1,5 @@
 /** The public form of a listing: its arguments, and its keys and folders. */
-import { decodeText, emptyBytes, patternBytesMax } from "@etcd-ts/proto";
+import { decodeText, emptyBytes } from "@etcd-ts/proto";
 import { checkBoolean, checkCount, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Bytes, Entry, type KeySpace, type ReadOptions } from "../kv/index.ts";
 import { type Caller, type CallOptions, callUsage, checkCallOptions } from "../rpc/index.ts";
@@ -40,9 +40,6 @@ export function listItems(
   const prefix = keys.keyOf("prefix" in target ? copyBytes(target.prefix, "prefix") : "");
   const pattern = "pattern" in target ? copyBytes(target.pattern, "pattern") : emptyBytes;
   if ("pattern" in target && pattern.length === 0) throw new RangeError("pattern must not be empty");
-  if (pattern.length + delimiter.length > patternBytesMax) {
-    throw new RangeError(`pattern and delimiter must not be longer than ${patternBytesMax} bytes together`);
-  }
   caller.warnings.checkUnused(options, usage);
 
   const items = browse(caller, { ...reading, prefix, pattern, delimiter }, checkCallOptions(options));

@@ -247,7 +247,9 @@ function applyAll(changes: readonly Change[], { key, reading }: { key: Uint8Arra
   let count = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   const invalid = Number.isSafeInteger(count)
     ? undefined
-    : new InvalidValueError(decodeText(key), [{ message: "a counter must be a safe integer" }]);
+    : new InvalidValueError(decodeText(key), [
+        { message: "the stored value is not a decimal integer, so the key is no counter" },
+      ]);
   let first: Change | undefined;
 
   const outcomes = changes.map((change): Outcome | Error => {

@@ -19,7 +19,7 @@ const checkIncrementOptions = optionsCheck(
 );
 const checkRateLimitOptions = optionsCheck(
   { ...waiting, limit: checkCount, windowMs: checkTtl, cost: checkInteger },
-  { max: "use limit", windowSeconds: "use windowMs", timeout: "use timeoutMs" },
+  { max: "use limit", window: "use windowMs", windowSeconds: "use windowMs", timeout: "use timeoutMs" },
 );
 
 /** Options for incrementing a counter. */

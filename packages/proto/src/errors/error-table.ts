@@ -142,6 +142,10 @@ export const wireErrors = {
   ),
   answerTooLarge: row(grpcCodes.resourceExhausted, "grpc: trying to send message larger than max"),
 
+  patternDoubleStar: row(
+    grpcCodes.invalidArgument,
+    "etcdserver: a pattern cannot have **: write one * for each segment, or read the whole prefix",
+  ),
   patternTooLong: row(grpcCodes.invalidArgument, "etcdserver: pattern and delimiter are longer than 1024 bytes"),
 
   // RangeStream rejects options that cannot be applied page by page.

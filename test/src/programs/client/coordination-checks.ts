@@ -97,6 +97,7 @@ async function checkListings(client: EtcdClient): Promise<void> {
   assert.deepEqual(seen.splice(0), ["t/1/plan", "t/3/plan"]);
   for await (const { key, value } of space.match("*n", { delimiter: "", keysOnly: true })) seen.push(key + value);
   assert.deepEqual(seen, ["t/1/plan", "u/1/plan"]);
+  await assert.rejects(space.match("t/**/plan").next(), { code: "patternDoubleStar" });
   await assert.rejects(space.list("t/", { revision: revision + 1_000 }).next(), { code: "futureRevision" });
 }
 

@@ -40,6 +40,19 @@ async function assertStore(own: readonly string[]): Promise<void> {
   );
 }
 
+test("listings and histories stay inside the namespace, on every page", options, async () => {
+  for (const key of ["a", "b/1", "c"]) await tenant.put(key, "inside");
+  const request = { delimiter: bytes("/"), limit: 2 };
+  const first = await tenant.call(services.Browse.List, request);
+  const second = await tenant.call(services.Browse.List, { ...request, from: first.next });
+  const names = [...first.items, ...second.items].map(({ kv, folder }) => text(kv?.key ?? folder));
+  assert.deepEqual([names, text(second.next)], [["a", "b/", "c"], ""]);
+
+  const { key, value } = (await tenant.history("a")).at(-1)!;
+  assert.deepEqual([key, value], ["a", "inside"]);
+  await tenant.delete({ prefix: "" });
+});
+
 test("a lock stays inside the namespace", options, async () => {
   await tenant.call(Lease.LeaseGrant, { id: 1n, ttl: 600 });
   const { key } = await tenant.call(Lock.Lock, { name: bytes("job"), lease: 1n });
@@ -140,20 +153,6 @@ test("the proxy responds to lease keep-alives even after the client has half-clo
   const ttls: number[] = [];
   for await (const { ttl } of stream) ttls.push(ttl);
   assert.deepEqual(ttls, [600, 600, 0]);
-});
-
-test("listings and histories stay inside the namespace, on every page", options, async () => {
-  await tenant.delete({ prefix: "" });
-  for (const key of ["a", "b/1", "c"]) await tenant.put(key, "inside");
-  const request = { delimiter: bytes("/"), limit: 2 };
-  const first = await tenant.call(services.Browse.List, request);
-  const second = await tenant.call(services.Browse.List, { ...request, from: first.next });
-  const names = [...first.items, ...second.items].map(({ kv, folder }) => text(kv?.key ?? folder));
-  assert.deepEqual([names, text(second.next)], [["a", "b/", "c"], ""]);
-
-  const { key, value } = (await tenant.history("a")).at(-1)!;
-  assert.deepEqual([key, value], ["a", "inside"]);
-  await tenant.delete({ prefix: "" });
 });
 
 test("usage and quotas stay inside the namespace", options, async () => {

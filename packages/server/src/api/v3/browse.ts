@@ -1,5 +1,5 @@
 /** The Browse service, an extension to etcd's API: folders, key patterns, and the history of a key. */
-import { emptyBytes, etcdError, KeyWalk, patternBytesMax, type ResponseHeader } from "@etcd-ts/proto";
+import { emptyBytes, etcdError, KeyWalk, patternProblem, type ResponseHeader } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import type { Slices } from "../../lib/slices.ts";
 import { historyPage, isFailure, listPage, type RevisionView, readAtRevision } from "../../state/mvcc/index.ts";
@@ -41,7 +41,9 @@ export function browseHandlers(
 
   return {
     List: unary((request, reply, call) => {
-      if (request.pattern.length + request.delimiter.length > patternBytesMax) throw etcdError("patternTooLong");
+      const problem = patternProblem(request);
+      if (problem !== undefined) throw etcdError(problem);
+
       const walk = new KeyWalk(request);
       serve({ call, request, keys: walk.scope, reply }, (view) => listPage(view, { ...request, walk }));
     }),
