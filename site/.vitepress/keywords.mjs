@@ -26,7 +26,9 @@ const keywords = {
   "docs/client.md#json-values": "objects, zod, schema, validation, typed",
   "docs/client.md#a-live-local-copy": "cache, mirror, configuration, reload, sync",
   "docs/client.md#service-registration": "service discovery, registry, heartbeat, presence",
-  "docs/client.md#transactions": "txn, cas, atomic, conditional, multiple keys, batch, optimistic, counter, increment",
+  "docs/client.md#transactions": "txn, cas, atomic, conditional, multiple keys, batch, optimistic",
+  "docs/client.md#counters-and-rate-limits": "increment, incr, atomic counter, throttle, quota, redis",
+  "docs/client.md#folders-patterns-and-history": "directory, delimiter, wildcard, glob, old versions",
   "docs/client.md#watches": "listen, events, changes, notification, callback, stream, pub sub",
   "docs/client.md#leases-locks-elections":
     "distributed lock, mutex, leader election, master, singleton, fencing, nodejs",

@@ -61,6 +61,16 @@ test("links lead to files and headings that exist", () => {
   );
 });
 
+test("the pages of the npm package link only to files that it has", () => {
+  const { files } = JSON.parse(readText("package.json")!) as { files: string[] };
+  const isPacked = (path: string) => [...files, "README.md", "LICENSE"].includes(path.split(/[/#]/)[0]!);
+  const pages = trackedPaths().filter((path) => path.endsWith(".md") && isPacked(path));
+  assert.deepEqual(
+    pages.flatMap((page) => targetsOf(page).flatMap((target) => (isPacked(target) ? [] : `${page}: ${target}`))),
+    [],
+  );
+});
+
 test("no link in the manual leads to its own section", () => {
   const circular = trackedPaths()
     .filter((path) => /^docs\/[\w-]+\.md$/.test(path))
