@@ -157,8 +157,9 @@ export class Counters {
     await contender.admit(key);
 
     for (let known = from.reading; ; ) {
-      const calls = [...line.calls];
+      const waiting = [...line.calls];
       const reading = known ?? (await this.#read(line));
+      const calls = waiting.filter((call) => line.calls.has(call));
       const { outcomes, value, lifetime } = applyAll(calls, { key, reading });
 
       // A call that writes nothing must see a state from after its start.
@@ -213,7 +214,9 @@ export class Counters {
     try {
       const run = () => {
         sendCount++;
-        return transaction.commit({ signal });
+        return transaction.commit({ signal }).catch((error: EtcdError) => {
+          throw error.code === "requestResultLost" ? unknownOutcome(error) : error;
+        });
       };
       const { succeeded, results, revision } = await retryUnavailable(this.caller, { run, signal });
       this.#isRestricted ||= isRestricted;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdClient, services } from "@etcd-ts/client";
-import { grpcCodes } from "@etcd-ts/proto";
+import { wireErrors } from "@etcd-ts/proto";
 import { countAndHold } from "./count-and-hold.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 
@@ -25,8 +25,14 @@ for (const seed of [1, 2]) {
   });
 }
 
-for (const wasApplied of [true, false]) {
-  test(`an increment whose lost request was ${wasApplied ? "" : "not "}applied counts once, though a rival adds as much`, async () => {
+const losses = [
+  { wasApplied: true, error: wireErrors.timeout },
+  { wasApplied: false, error: wireErrors.timeout },
+  { wasApplied: true, error: wireErrors.requestResultLost },
+];
+
+for (const { wasApplied, error } of losses) {
+  test(`an increment that was ${wasApplied ? "" : "not "}applied before "${error.text}" counts once, beside an equal one`, async () => {
     using cluster = await start();
     const client = cluster.client("root", { requestIds: false });
     await cluster.finish(client.increment("a"));
@@ -42,7 +48,7 @@ for (const wasApplied of [true, false]) {
       call.replyWith = () => {};
       if (wasApplied) handle();
       rival = cluster.sleep(100).then(() => cluster.root.increment("a"));
-      void rival.then(() => call.fail({ code: grpcCodes.unavailable, message: "lost" }));
+      void rival.then(() => call.fail({ code: error.grpc, message: error.text }));
     };
     const counts = [await cluster.finish(client.increment("a")), await rival];
     assert.deepEqual([counts, await cluster.finish(client.increment("a", 0))], [wasApplied ? [2, 3] : [3, 2], 3]);
