@@ -164,10 +164,12 @@ function copyWithImports(path, { placeOf, done }) {
   if (done.has(path)) return;
   done.add(path);
   const place = placeOf(path);
-  const text = readFileSync(path, "utf8").replace(/\n\/\/# sourceMappingURL=.*/, "");
-  const rewritten = text.replace(/(\bfrom |\bimport\(|\bimport )"([^"]+)"/g, (whole, before, specifier) => {
+  const whole = readFileSync(path, "utf8").replace(/\n\/\/# sourceMappingURL=.*/, "");
+  // The functions of a generated codec are exported only for other codecs.
+  const text = /[/\\]generated[/\\]/.test(path) ? whole.replace(/^export declare function .*\n/gm, "") : whole;
+  const rewritten = text.replace(/(\bfrom |\bimport\(|\bimport )"([^"]+)"/g, (match, before, specifier) => {
     const target = declarationOf(path, specifier);
-    if (target === undefined) return whole;
+    if (target === undefined) return match;
     copyWithImports(target, { placeOf, done });
     const way = slashedRelative(dirname(place), placeOf(target)).replace(/\.d\.ts$/, ".js");
     return `${before}"${way.startsWith(".") ? way : `./${way}`}"`;
