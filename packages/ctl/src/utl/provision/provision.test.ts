@@ -267,7 +267,8 @@ test("cert revoke also revokes a user's earlier certificates, stays in effect af
   await site.run("cert renew DIR alice");
   const oldAdmin = site.certificate("admin/tls/client.crt");
 
-  for (const name of ["alice", "m2", "admin"]) await site.run(`cert revoke DIR ${name}`);
+  for (const name of ["alice", "m2", "admin"])
+    assert.match(await site.run(`cert revoke DIR ${name}`), /Each member closes the open connections/);
   await site.run("cert renew DIR");
 
   const admin = site.certificate("admin/tls/client.crt");

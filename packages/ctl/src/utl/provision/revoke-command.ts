@@ -15,7 +15,7 @@ import { revokeEnrollment } from "./revocations.ts";
 export const revokeCommand: Command<UtlSession> = {
   use: "revoke DIR NAME",
   short: "Revokes all certificates of a user or member",
-  long: `Members reject the certificates on new connections once they have the new revocation lists.
+  long: `Members reject the certificates, and close their connections, once they have the new revocation lists.
 Remove a member from the cluster before you revoke it. "admin" is always replaced, so that root can still log in.`,
   argumentCount: 2,
   flags: [
@@ -50,7 +50,7 @@ async function revoke(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const outcome = isReplaced ? "It has new keys and certificates." : `You can delete ${draft.shown(holder.folder)}.`;
   shell.out(`Revoked the certificates of ${holder.folder}. ${outcome}\n\n${copyText(draft, changed)}`);
   shell.out(`\n${checkText(draft)}`);
-  shell.out(`\nOpen connections are not closed. ${disconnectAdvice(holder, isReplaced)}\n`);
+  shell.out(`\n${disconnectAdvice(holder, isReplaced)}\n`);
 }
 
 async function revokeUnlisted({ shell }: UtlSession, draft: ClusterDraft, name: string): Promise<void> {
@@ -67,8 +67,8 @@ async function revokeUnlisted({ shell }: UtlSession, draft: ClusterDraft, name: 
 
 function disconnectAdvice(holder: Holder, isReplaced: boolean): string {
   const isDeletable = holder.kind === "user" && !holder.isBrowser && holder.name !== "root" && !isReplaced;
-  const restart = "To close them, restart the members one at a time.";
+  const closing = "Each member closes the open connections of these certificates once it has the new files.";
   return isDeletable
-    ? `${restart}\nTo deny their reads and writes at once: etcdctl user delete ${holder.name}`
-    : restart;
+    ? `${closing}\nTo deny their reads and writes at once: etcdctl user delete ${holder.name}`
+    : closing;
 }
