@@ -25,7 +25,7 @@ const questions: Readonly<Record<string, string>> = {
   "database space exceeded": "etcdctl alarm disarm",
   "add a node to the cluster": "--join",
   "install on Kubernetes": "helm install",
-  "switch from Go etcd without downtime": "Switch the members to etcd-ts one at a time",
+  "switch from Go etcd without downtime": "Switch one member at a time",
   "require a password": "etcdctl auth enable",
   "set up a three node cluster": "etcdutl init cluster",
   "only one instance should process the queue": "withLock",
@@ -143,7 +143,7 @@ function sectionAt(page: Page, link: string): Promise<string> {
 }
 
 async function drawsDiagrams(page: Page): Promise<void> {
-  for (const name of ["clusters", "backup", "architecture"]) {
+  for (const name of ["adr/0030-witness", "architecture"]) {
     await page.goto(`${origin}/docs/${name}.html`);
     await page.locator(".diagram svg").first().waitFor();
     await page.locator(".diagram:empty").first().waitFor({ state: "detached" });
