@@ -13,8 +13,6 @@ import type { Interval } from "../kv/index.ts";
 import { type Caller, type CallOptions, errorOf, undefinedIfUnimplemented } from "../rpc/index.ts";
 import { type ReadPage, readKeys, type SkipOptions } from "./read-keys.ts";
 
-const { BrowseItem, BrowseRequest } = browsepb;
-
 /**
  * A set of keys that can be read in order.
  * @internal
@@ -34,7 +32,7 @@ export async function* browse(
   fields: Partial<browsepb.BrowseRequest>,
   options: CallOptions,
 ): AsyncGenerator<browsepb.BrowseItem, void, undefined> {
-  for (let request = BrowseRequest.create(fields); ; ) {
+  for (let request = browsepb.BrowseRequest.create(fields); ; ) {
     const page = await caller.call(services.Browse.List, request, options).catch(undefinedIfUnimplemented);
     if (page === undefined) return yield* browseSorted(rangeReader(caller, request, options), request);
 
@@ -69,7 +67,7 @@ export async function* browseSorted(
   keys: SortedKeys,
   fields: Partial<browsepb.BrowseRequest>,
 ): AsyncGenerator<browsepb.BrowseItem, void, undefined> {
-  const request = BrowseRequest.create(fields);
+  const request = browsepb.BrowseRequest.create(fields);
   const problem = patternProblem(request);
   if (problem !== undefined) throw errorOf(problem);
 
@@ -92,9 +90,13 @@ export async function* browseSorted(
       if (run?.folder !== undefined) yield run.folder;
 
       const { isListed, folder, until } = walk.step(kv.key);
-      run = until && { key: new Uint8Array(kv.key), rangeEnd: until, folder: folder && BrowseItem.create({ folder }) };
+      run = until && {
+        key: new Uint8Array(kv.key),
+        rangeEnd: until,
+        folder: folder && browsepb.BrowseItem.create({ folder }),
+      };
       if (isListed)
-        yield BrowseItem.create({ kv: KeyValue.create(request.keysOnly ? { ...kv, value: emptyBytes } : kv) });
+        yield browsepb.BrowseItem.create({ kv: KeyValue.create(request.keysOnly ? { ...kv, value: emptyBytes } : kv) });
     }
     if (run?.folder !== undefined) run.folder.count++;
   }
