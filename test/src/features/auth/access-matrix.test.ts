@@ -264,8 +264,8 @@ test("every path in the server's HTTP code has a row in a route table", () => {
   const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter(
     (file) =>
       /^(api|composition\/(client|peer)|peer|member\/(cluster|integrity|snapshot))\/.*\.ts$/.test(file) &&
-      // Skip proxy-monitoring.ts, because only the gRPC proxy serves its paths.
-      !/\.test\.|testing\/|\/proxy-monitoring\./.test(file),
+      // Only the gRPC proxy serves the paths of proxy-monitoring.ts, and only the journal those of audit-relay.ts.
+      !/\.test\.|testing\/|\/(proxy-monitoring|audit-relay)\./.test(file),
   );
   const paths = files.flatMap(
     (file) => readFileSync(join(root, file), "utf8").match(/(?<=")\/[a-z][\w/-]*(?=")/gi) ?? [],

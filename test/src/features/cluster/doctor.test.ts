@@ -98,12 +98,18 @@ test("doctor reports no problem on a healthy cluster, even under load, but repor
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   // With the default election timeout, a busy machine could move the leader, and with it the backup.
   const { cluster, m1, m3, at } = await startCluster(t, [...flags, "--election-timeout=4000"]);
-  // Wait until m1 uploads, because a new leader cannot report the backup as healthy while it is still taking the backup
-  // over.
-  await eventually(
-    "m1 uploads",
-    async () => /: uploading\n/.exec((await etcdctl(at, "snapshot", "backup-status")).text)?.[0],
-  );
+  // The first heartbeat of a new uploader is not yet healthy, and the followers repeat that. Once they have seen two
+  // successive uploads of m1, its next heartbeat is there too.
+  using client = new EtcdClient({ endpoints: at });
+  for (const value of ["1", "2"]) {
+    const { revision } = await client.put("key", value);
+    for (const endpoint of cluster.members.map(endpointOf)) {
+      await eventually("the write is restorable", async () => {
+        const { newestRestorable } = await client.call(services.Backup.Status, {}, { endpoint });
+        return (newestRestorable?.revision ?? 0) >= revision || undefined;
+      });
+    }
+  }
   await expectFindings(at, []);
 
   let isLoaded = true;
