@@ -13,6 +13,7 @@ const removed = [
   /^etcdutl (rejoin|recover-quorum)\b/,
   /^etcd-ts\/proto (type )?EMPTY_BYTES$/,
   /^etcd-ts\/wire\/node (type )?(ProxyFallback|isUnreachable)\b/,
+  /^client \/dashboard\/api\/(children|deletion)$/,
   /^peer \/(dashboard\/member|raft\/(health|doctor|space|witness))$/,
 ];
 
