@@ -75,7 +75,7 @@ export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
 export { commitNoOp } from "./requests/no-op.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
-export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
+export { type IsAwaited, promptMs, type RequestDone } from "./requests/proposer.ts";
 export { forgetRefused, wasRefused } from "./requests/refused-changes.ts";
 export type { ProposeOptions } from "./requests/request-path.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";

@@ -7,11 +7,14 @@
  * data, if that state has changed meanwhile.
  */
 
+import { etcdError } from "@etcd-ts/proto";
+import { promptMs } from "../../member/index.ts";
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
 import {
   type AccessRule,
   decodePath,
   failureResponse,
+  httpWaitOf,
   isGetOrHead,
   messageResponse,
   type RouteRule,
@@ -104,8 +107,14 @@ export class AccessGate {
     return { serve: () => handler(gated.request), refuse: () => this.#reject(gated) };
   }
 
+  /** Catching up can take a whole election. As in the proposer's queue, a write is dropped if its client gives up. */
   async #changeWhenCaughtUp(gated: Gated, handler: HttpHandler): Promise<HttpResponse> {
-    const error = await this.#parts.barrier.catchUp();
+    const { barrier, clock } = this.#parts;
+    const startMs = clock.nowMs();
+    const failure = await barrier.catchUp();
+
+    const isAwaited = httpWaitOf(gated.request)(clock.nowMs() - startMs > promptMs);
+    const error = isAwaited ? failure : etcdError("canceled");
     return this.#ifAllowed(gated, error === undefined ? handler : () => this.#unavailable(gated.route, error));
   }
 

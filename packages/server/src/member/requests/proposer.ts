@@ -41,8 +41,8 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
   "alarm",
 ]);
 const ownBytesMax = 64 * 1024;
-/** Time in the queue after which a proposal counts as late. */
-const promptMs = 100;
+/** The wait after which a write counts as late: see `IsAwaited`. */
+export const promptMs = 100;
 /** Time for which a proposal stays queued after a pause of the process, so that its cancellation can be read first. */
 const holdMs = 10;
 
